@@ -91,6 +91,14 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
             throw new RequestRefusedException($"password must be at least {PasswordLengthMin} characters long");
         }
 
+        if (rights is { IsAdministrator: true } && cluster.DatabaseName is not null)
+        {
+            throw new RequestRefusedException(
+                "a named database can't have administrators, because admin covers the whole cluster; grant read and "
+                    + "write, or add the user to the default database"
+            );
+        }
+
         Verifier? verifier = password is null ? null : Verifier.OfPassword(password);
         await ChangeAsync(exchange, list => new AccountChange.Put(
             list.Revision,

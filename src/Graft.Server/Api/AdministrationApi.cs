@@ -9,6 +9,7 @@ namespace Graft.Server;
 /// <summary>Administration endpoints for cluster status, membership and leadership.</summary>
 internal sealed class AdministrationApi(
     ClusterView cluster,
+    ISqlDatabase database,
     WriteQueue queue,
     NodeHealthCollector vitals,
     HttpLogins logins
@@ -18,7 +19,7 @@ internal sealed class AdministrationApi(
 
     private const string NoSuchNode = "node not found in cluster";
 
-    private readonly StatusReport _report = new(cluster, queue, vitals);
+    private readonly StatusReport _report = new(cluster, database, queue, vitals);
 
     internal async Task StatusAsync(RequestContext exchange)
     {
@@ -217,7 +218,7 @@ internal sealed class AdministrationApi(
         }
 
         EntryId last = await cluster.Group.TakeSnapshotAsync();
-        exchange.SetHeader("X-Graft-Index", last.Index.Value);
+        cluster.SetIndex(exchange, last.Index);
     }
 
     /// <summary>

@@ -15,14 +15,12 @@ namespace Graft.Server;
 /// Both can read much of the archive, so a node runs one such request at a time, until the client disconnects or the
 /// timeout expires.
 /// </remarks>
-internal sealed class ArchiveSearchApi(ClusterView cluster, ISqlDatabase database)
+internal sealed class ArchiveSearchApi(ClusterView cluster, ISqlDatabase database, SemaphoreSlim turn)
 {
     private const int MatchesMax = 100;
     private const int SearchLengthMax = 1000;
 
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromMinutes(10);
-
-    private int _running;
 
     /// <summary>Formats a write for a response.</summary>
     internal static JsonObject Describe(MatchedWrite write) =>
@@ -115,7 +113,7 @@ internal sealed class ArchiveSearchApi(ClusterView cluster, ISqlDatabase databas
             throw new RequestRefusedException("this node has no archive; start the nodes with --archive");
         }
 
-        if (cluster.Archive is { } archive && archive.Group?.Id != cluster.Group.Id)
+        if (cluster.HasApplication)
         {
             throw new RequestRefusedException(
                 "the archive of a graft run application contains pages and files, but no SQL, so it can't be searched; "
@@ -123,7 +121,7 @@ internal sealed class ArchiveSearchApi(ClusterView cluster, ISqlDatabase databas
             );
         }
 
-        if (Interlocked.Exchange(ref _running, 1) == 1)
+        if (!await turn.WaitAsync(TimeSpan.Zero, exchange.Aborted))
         {
             throw new RequestRefusedException(
                 StatusCodes.Status409Conflict,
@@ -158,7 +156,7 @@ internal sealed class ArchiveSearchApi(ClusterView cluster, ISqlDatabase databas
         }
         finally
         {
-            Volatile.Write(ref _running, 0);
+            turn.Release();
         }
 
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, response));

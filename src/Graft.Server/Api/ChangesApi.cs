@@ -7,40 +7,27 @@ namespace Graft.Server;
 /// <param name="cluster">This node's view of the cluster.</param>
 /// <param name="database">The database.</param>
 /// <param name="logins">Revalidates credentials while a stream runs.</param>
-/// <param name="hasApplication">Whether the node was started with <c>graft run</c>.</param>
+/// <param name="slots">The node's limits on streams.</param>
 /// <param name="stopping">Canceled when the server stops.</param>
 internal sealed class ChangesApi(
     ClusterView cluster,
     ISqlDatabase database,
     HttpLogins logins,
-    bool hasApplication,
+    ChangeStreamSlots slots,
     CancellationToken stopping
 )
 {
     internal const int TablesMax = 256;
 
-    private const int LargeRowsMax = 8;
-
-    // Streams may take a quarter of the node's HTTP connections. One user can hold three quarters of the streams.
-    private readonly MemoryBudget _slots = new(
-        Math.Max(1, OpenFiles.Share(cluster.Options.HttpConnectionsMax, part: 2) / 4)
-    );
-
-    private readonly MemoryBudget _largeRows = new(LargeRowsMax);
-    private int _streams;
-
-    /// <summary>The number of open streams.</summary>
-    internal int Streams => Volatile.Read(ref _streams);
-
     /// <summary>Returns the state machine if this node can serve row changes.</summary>
     /// <exception cref="RequestRefusedException">The node or the cluster doesn't support row changes.</exception>
     internal SqliteStateMachine RequireSupport()
     {
-        if (hasApplication || database.Machine is not { } machine)
+        if (cluster.HasApplication || database.Machine is not { } machine)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status501NotImplemented,
-                hasApplication
+                cluster.HasApplication
                     ? "row changes aren't available under graft run, which replicates pages and sees no rows"
                     : "row changes aren't available: this cluster's state machine is not a SQL database"
             );
@@ -61,7 +48,7 @@ internal sealed class ChangesApi(
         ChangeEventId? lastEvent = isEventStream ? ReadLastEventId(exchange.Request) : null;
         ChangeStreamOptions options = ReadOptions(exchange, lastEvent);
         string share = exchange.Share;
-        if (!_slots.TryReserve(share, 1))
+        if (!slots.TryReserve(share))
         {
             await RefuseAsync(
                 exchange,
@@ -70,7 +57,6 @@ internal sealed class ChangesApi(
             return;
         }
 
-        Interlocked.Increment(ref _streams);
         try
         {
             using var either = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted, stopping);
@@ -86,8 +72,7 @@ internal sealed class ChangesApi(
         }
         finally
         {
-            Interlocked.Decrement(ref _streams);
-            _slots.Release(share, 1);
+            slots.Release(share);
         }
     }
 
@@ -180,7 +165,7 @@ internal sealed class ChangesApi(
         var stream = new ChangeStream(subscription, writer, exchange.Response.BodyWriter, TimeProvider.System)
         {
             Authorize = () => Authorize(exchange.Caller, options, writer),
-            LargeRows = (_largeRows, exchange.Share),
+            LargeRows = (slots.LargeRows, exchange.Share),
         };
         if (!await stream.RunAsync(first, cancellation))
         {
@@ -205,7 +190,7 @@ internal sealed class ChangesApi(
             }
 
             writer.IsRepeatable = options.Tables.Count > 0 || renewed.UserOfReads is null;
-            return null;
+            return logins.IsDropped ? ChangeFailure.Dropped : null;
         }
         catch (OverloadedException stale)
         {

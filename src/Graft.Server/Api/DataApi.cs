@@ -63,7 +63,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
 
     internal async Task QueryAsync(RequestContext exchange)
     {
-        ReadChoice choice = ReadChoice.Of(exchange.Parameters, cluster.IsVoter);
+        ReadChoice choice = ReadChoice.Of(exchange.Parameters, cluster.IsVoter, cluster.NamedGroup);
         if (!choice.IsLocal && await cluster.TryRedirectAsync(exchange))
         {
             return;
@@ -99,7 +99,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     /// </summary>
     internal async Task RequestAsync(RequestContext exchange)
     {
-        ReadChoice choice = ReadChoice.Of(exchange.Parameters, cluster.IsVoter);
+        ReadChoice choice = ReadChoice.Of(exchange.Parameters, cluster.IsVoter, cluster.NamedGroup);
         IReadOnlyList<SqlStatement> statements = await ReadStatementsAsync(exchange, mayBeText: false);
         bool mayBeQuery = statements.All(static statement =>
             statement.ExpectedRowCount is null && FirstWord.MayRead(statement)
@@ -194,7 +194,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     {
         (SqlAnswer answer, LogIndex index) = written;
         cluster.SetServedBy(exchange);
-        exchange.SetHeader("X-Graft-Index", index.Value);
+        cluster.SetIndex(exchange, index);
         AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery);
         if (exchange.WantsLines)
         {
@@ -339,7 +339,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     {
         cluster.SetServedBy(exchange);
         exchange.SetHeader("X-Graft-Level", choice.Name);
-        exchange.SetHeader("X-Graft-Index", applied.Value);
+        cluster.SetIndex(exchange, applied);
     }
 
     private async Task RespondToReadAsync(
@@ -437,7 +437,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             try
             {
                 (answer, LogIndex index) = await write.Done.WaitAsync(exchange.Timeout, exchange.Aborted);
-                exchange.SetHeader("X-Graft-Index", index.Value);
+                cluster.SetIndex(exchange, index);
             }
             catch (TimeoutException)
             {

@@ -87,7 +87,7 @@ internal sealed class FileApi(
         // The copy is made later, so it contains at least these writes. An application's databases have their own log.
         if (source is null)
         {
-            exchange.SetHeader("X-Graft-Index", cluster.Group.Applied.Value);
+            cluster.SetIndex(exchange, cluster.Group.Applied);
         }
         else
         {
@@ -151,7 +151,7 @@ internal sealed class FileApi(
         }
 
         await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
-        exchange.SetHeader("X-Graft-Index", cluster.Group.Applied.Value);
+        cluster.SetIndex(exchange, cluster.Group.Applied);
         cluster.SetServedBy(exchange);
         exchange.Response.ContentType = "application/sql";
         await database.DumpAsync(exchange.Response.Body, [], exchange.Aborted);
@@ -362,7 +362,7 @@ internal sealed class FileApi(
         if (written.Index != default)
         {
             // A load that was rejected before reaching the log has no index.
-            exchange.SetHeader("X-Graft-Index", written.Index.Value);
+            cluster.SetIndex(exchange, written.Index);
         }
 
         exchange.Response.StatusCode = written.Answer.Refusal is null

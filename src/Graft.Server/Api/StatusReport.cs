@@ -11,7 +11,12 @@ namespace Graft.Server;
 /// Builds the responses of <c>/status</c> and <c>/nodes</c> in the format of rqlite's HTTP API. Uses only local state,
 /// so no quorum is required.
 /// </summary>
-internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHealthCollector vitals)
+internal sealed class StatusReport(
+    ClusterView cluster,
+    ISqlDatabase database,
+    WriteQueue queue,
+    NodeHealthCollector vitals
+)
 {
     private readonly DateTimeOffset _began = TimeProvider.System.GetUtcNow();
 
@@ -67,8 +72,8 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
                 ["version"] = RuntimeInformation.FrameworkDescription,
             },
             ["store"] = OfStore(status, caller),
-            ["vitals"] = Of(await vitals.ReadAsync()),
-            ["explanation"] = node.Explain(),
+            ["vitals"] = Of(await vitals.ReadAsync(cluster.Group.Id)),
+            ["explanation"] = cluster.DatabaseName is null ? node.Explain() : status.Explain(),
         };
     }
 
@@ -271,7 +276,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
                 ["last_snapshot_index"] = status.LastSnapshot.Index.Value,
                 ["last_snapshot_term"] = status.LastSnapshot.Term.Value,
             },
-            ["sqlite3"] = vitals.Database.Machine is { } machine
+            ["sqlite3"] = database.Machine is { } machine
                 ? new JsonObject
                 {
                     ["version"] = machine.LibraryVersion,
@@ -284,7 +289,7 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
                     ["settings"] = SettingsApi.Describe(machine.ClusterSettings),
                 }
                 : null,
-            ["transactions"] = vitals.Database.Machine?.OpenTransactions is { } transactions
+            ["transactions"] = database.Machine?.OpenTransactions is { } transactions
                 ? Of(transactions.For(table => caller.Rights.May(TableAccess.Read, table)))
                 : null,
             ["db_applied_index"] = status.Applied.Value,
@@ -292,8 +297,11 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
             ["nodes"] = members,
             ["halted"] = status.Halted?.Message,
             ["divergence"] = status.Divergence,
-            ["repair"] = cluster.Node.Runtime.DescribeRepairs() is { Length: > 0 } repair ? repair : null,
-            ["damage"] = vitals.Database.Machine?.StructuralDamage,
+            ["repair"] =
+                caller.Database is null && cluster.Node.Runtime.DescribeRepairs() is { Length: > 0 } repair
+                    ? repair
+                    : null,
+            ["damage"] = database.Machine?.StructuralDamage,
             ["executor_problem"] = status.Execution?.Problem,
             ["refused_command"] = status.Execution?.Refusal,
         };

@@ -58,7 +58,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         SqlTransaction transaction = await FindAsync(exchange);
         LogIndex index = await CommitAsync(exchange, transaction);
         cluster.SetServedBy(exchange);
-        exchange.SetHeader("X-Graft-Index", index.Value);
+        cluster.SetIndex(exchange, index);
         await exchange.RespondJsonAsync(json =>
         {
             json.BeginObject();
@@ -285,7 +285,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         void SetHeaders(LogIndex index)
         {
             cluster.SetServedBy(exchange);
-            exchange.SetHeader("X-Graft-Index", index.Value);
+            cluster.SetIndex(exchange, index);
         }
     }
 

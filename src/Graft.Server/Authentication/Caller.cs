@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
 
@@ -27,6 +28,12 @@ internal sealed record Caller(string Name, AccountRights Rights, Login? Login = 
     /// </summary>
     internal static Caller Observer { get; } = Anonymous with { Rights = AccountRights.None };
 
+    /// <summary>The named database that has the caller's account, and to which the caller is confined.</summary>
+    internal GroupId? Database { get; init; }
+
+    /// <summary>Whether the caller is an administrator of the default database who uses a named database.</summary>
+    internal bool IsExternal { get; private init; }
+
     /// <summary>Overrides <see cref="Sender"/>.</summary>
     internal Func<CommandSender?>? GetSender { get; init; }
 
@@ -40,10 +47,10 @@ internal sealed record Caller(string Name, AccountRights Rights, Login? Login = 
         : null;
 
     /// <summary>
-    /// The name of the account, or null for the cluster secret and for anonymous callers. A query that carries this
+    /// The name of the account, or null if the caller has none in the selected database. A query that carries this
     /// name is authorized against the accounts as of execution, after the node has caught up.
     /// </summary>
-    internal string? AccountName => Login?.Kind is LoginKind.User or LoginKind.Token ? Name : null;
+    internal string? AccountName => !IsExternal && Login?.Kind is LoginKind.User or LoginKind.Token ? Name : null;
 
     /// <summary>
     /// The user whose permissions are checked for writes, or null if the caller has full access to the data.
@@ -52,6 +59,13 @@ internal sealed record Caller(string Name, AccountRights Rights, Login? Login = 
 
     /// <summary>The user whose permissions are checked for reads, or null if the caller may read everything.</summary>
     internal string? UserOfReads => MayReadAll ? null : Name;
+
+    /// <summary>Returns how a named database sees this caller of the default database. Null means no access.</summary>
+    /// <remarks>An account's name has no colon, so the named database's users can't be mistaken for this one.</remarks>
+    internal Caller? AsExternal() =>
+        !Rights.IsAdministrator ? null
+        : AccountName is null ? this
+        : this with { Name = $"{DatabaseNames.Default}:{Name}", IsExternal = true };
 
     /// <summary>Whether the other caller has the same login and is subject to the same permission checks.</summary>
     internal bool IsSameAs(Caller? other) =>

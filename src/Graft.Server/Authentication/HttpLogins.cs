@@ -14,9 +14,14 @@ namespace Graft.Server;
 /// <remarks>
 /// A verified password is cached as a hash under a per-process key, so that the next request doesn't cost a tenth of a
 /// second. The entry becomes invalid when the account's password changes. Wrong passwords are cached too, so an
-/// application that repeats an old password isn't treated as guessing.
+/// application that repeats an old password isn't treated as guessing. Each database has its own instance, which
+/// shares the caches and limits of the default database's.
 /// </remarks>
-internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthentication? cookies = null)
+internal sealed class HttpLogins(
+    NodeAuthenticator authenticator,
+    CookieAuthentication? cookies = null,
+    HttpLogins? root = null
+)
 {
     private const int RememberedMax = 10_000;
 
@@ -29,18 +34,19 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
     // Base64 uses four characters for three bytes (RFC 4648, section 4).
     private const int Base64LengthMax = UnauthenticatedLimits.BytesMax * 4 / 3;
 
-    private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
-    private readonly RequestNonces _nonces = new(TimeProvider.System);
-    private readonly Lock _gate = new();
-    private readonly Dictionary<string, Verifier> _remembered = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, Verifier> _refused = new(StringComparer.Ordinal);
+    private readonly byte[] _key = root?._key ?? RandomNumberGenerator.GetBytes(32);
+    private readonly RequestNonces _nonces = root?._nonces ?? new(TimeProvider.System);
+    private readonly Lock _gate = root?._gate ?? new();
+    private readonly Dictionary<string, Verifier> _remembered = root?._remembered ?? new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Verifier> _refused = root?._refused ?? new(StringComparer.Ordinal);
 
     // Limits pending password checks, since each one keeps its request's headers in memory.
-    private readonly MemoryBudget _pendingChecks = new(UnauthenticatedLimits.LoginsMax);
+    private readonly MemoryBudget _pendingChecks = root?._pendingChecks ?? new(UnauthenticatedLimits.LoginsMax);
 
     // Limits password hashing so that unauthenticated clients can't take the CPU from authenticated ones, and one
     // address can't starve another.
-    private readonly FairSemaphore<string> _hashing = new(Math.Max(1, Environment.ProcessorCount / 2));
+    private readonly FairSemaphore<string> _hashing = root?._hashing
+        ?? new(Math.Max(1, Environment.ProcessorCount / 2));
 
     /// <summary>Whether authentication is required.</summary>
     internal bool IsOn => authenticator.Unauthenticated is null;
@@ -50,6 +56,33 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
 
     /// <summary>The reason why this node can't verify users and tokens, or null if it can.</summary>
     internal AccountState? Unavailable => authenticator.Unavailable;
+
+    /// <inheritdoc cref="NodeAuthenticator.IsDropped"/>
+    internal bool IsDropped => authenticator.IsDropped;
+
+    internal DatabaseAccess Databases => authenticator.Databases;
+
+    /// <summary>Creates the instance for another database.</summary>
+    internal HttpLogins For(NodeAuthenticator database) => new(database, cookies, this);
+
+    /// <summary>
+    /// Rechecks an administrator who uses a named database, because no log orders a revocation with that database's
+    /// data. Returns other callers unchanged.
+    /// </summary>
+    internal async ValueTask<Caller?> ConfirmAsync(
+        Caller? caller,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        if (caller is not { IsExternal: true })
+        {
+            return caller;
+        }
+
+        await Databases.CatchUpAsync(timeout, cancellationToken);
+        return Renew(caller);
+    }
 
     /// <summary>
     /// Waits briefly for this node to catch up, and then returns whether clients are still refused because the accounts
@@ -145,7 +178,7 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
         // A cookie that was issued for the cluster secret is valid in every account state.
         if (cookies?.Identify(context.Request) is var (caller, _))
         {
-            return caller;
+            return authenticator.Accept(caller);
         }
 
         authenticator.EnsureAccountsLoaded(null);
@@ -170,7 +203,7 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
             login.Kind == LoginKind.User
             && !await authenticator.Throttle.WaitAsync(
                 addressKey,
-                login.Name,
+                authenticator.KeyOf(login),
                 LoginThrottle.WaitMax,
                 context.RequestAborted
             )
@@ -205,15 +238,8 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
             : await IdentifyUserAsync(context, login, secret, current, addressKey);
     }
 
-    /// <summary>
-    /// Revalidates an authenticated caller. Returns the caller with current permissions, or null if the credentials are
-    /// no longer valid.
-    /// </summary>
-    /// <exception cref="OverloadedException">The node's accounts are not current.</exception>
-    internal Caller? Renew(Caller caller) =>
-        caller is { Login: { } login, ProvedBy: { } provedBy }
-            ? authenticator.CallerOf(login, provedBy)
-            : authenticator.Unauthenticated;
+    /// <inheritdoc cref="NodeAuthenticator.Renew"/>
+    internal Caller? Renew(Caller caller) => authenticator.Renew(caller);
 
     // Tokens aren't throttled: they are random, so they can't be guessed, and they are cheap to verify.
     private Caller? IdentifyToken(Login login, string secret, Verifier? current, string addressKey)
@@ -251,7 +277,7 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
         }
 
         // A user who has authenticated from this address before is exempt from the limit.
-        int slots = authenticator.Throttle.HasSucceeded(addressKey, login.Name) ? 0 : 1;
+        int slots = authenticator.Throttle.HasSucceeded(addressKey, authenticator.KeyOf(login)) ? 0 : 1;
         if (!_pendingChecks.TryReserve(addressKey, slots))
         {
             throw TooMany(context, "too many pending login attempts; retry later");
@@ -261,7 +287,7 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
         {
             return await authenticator.Throttle.WaitAsync(
                 addressKey,
-                login.Name,
+                authenticator.KeyOf(login),
                 LoginThrottle.WaitMax,
                 context.RequestAborted
             )
@@ -345,7 +371,10 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
 
     private string CacheKeyOf(Login login, string secret) =>
         Convert.ToBase64String(
-            HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes($"{(int)login.Kind}{login.Name}\n{secret}"))
+            HMACSHA256.HashData(
+                _key,
+                Encoding.UTF8.GetBytes($"{(int)login.Kind}{authenticator.KeyOf(login)}\n{secret}")
+            )
         );
 
     private bool IsIn(Dictionary<string, Verifier> cache, string name, Verifier? current)
@@ -395,7 +424,7 @@ internal sealed class HttpLogins(NodeAuthenticator authenticator, CookieAuthenti
                     && await Task.Run(() => verifier.Matches(password), CancellationToken.None)
                 );
             delay = isRight ? default : Stopwatch.GetElapsedTime(began) * DelayFactor;
-            authenticator.Throttle.RecordAttempt(addressKey, login.Name, isRight);
+            authenticator.Throttle.RecordAttempt(addressKey, authenticator.KeyOf(login), isRight);
             Keep(isRight ? _remembered : _refused, name, verifier);
             return isRight ? authenticator.CallerOf(login, verifier) : null;
         }

@@ -1,11 +1,16 @@
 using System.Security.Cryptography;
 using System.Text;
+using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Server;
 
 /// <summary>Authenticates and authorizes callers on this node (docs/internals/security.md).</summary>
+/// <remarks>
+/// Each database has its own instance. The default database's is the node's guard, and leaves the connections and
+/// calls of named databases to <see cref="Databases"/>.
+/// </remarks>
 /// <param name="secrets">The cluster secrets, or null if this node has none.</param>
 /// <param name="accounts">Returns this node's current view of the accounts.</param>
 /// <param name="time">The clock, for token expiry and throttling.</param>
@@ -15,7 +20,7 @@ internal sealed class NodeAuthenticator(
     Func<AccountList> accounts,
     TimeProvider time,
     Action<string>? warn = null
-) : IAuditingGuard, IFactSource
+) : IAuditingGuard, IGroupLogins, IFactSource
 {
     // Clients allow five seconds for the handshake, and must also hash the password in that time.
     private static readonly TimeSpan HandshakeDelayMax = TimeSpan.FromSeconds(2);
@@ -30,7 +35,26 @@ internal sealed class NodeAuthenticator(
 
     internal TokenUsage Tokens { private get; init; } = new();
 
-    internal LoginThrottle Throttle { get; } = new(time) { Slowed = warn };
+    internal LoginThrottle Throttle { get; private init; } = new(time) { Slowed = warn };
+
+    /// <summary>The node's databases, or null if its state machine isn't SQLite.</summary>
+    internal DatabaseHost? Host { private get; init; }
+
+    /// <summary>The clock for the waits of named databases.</summary>
+    internal TimeProvider NodeTime { private get; init; } = TimeProvider.System;
+
+    internal DatabaseAccess Databases =>
+        Root?.Databases ?? field ?? LazyInitializer.EnsureInitialized(ref field, () => new(this, Host));
+
+    /// <summary>Whether this instance belongs to a named database that has been dropped.</summary>
+    internal bool IsDropped =>
+        Database is { } own && (own.Closed.IsCancellationRequested || own.Machine.Retired.IsCancellationRequested);
+
+    // The default database's instance, or null in that instance.
+    private NodeAuthenticator? Root { get; init; }
+
+    // Null for the default database, and for a database that doesn't exist.
+    private HostedDatabase? Database { get; init; }
 
     /// <summary>
     /// Whether queries carry the caller's identity, which the database uses to share its read connections fairly.
@@ -54,7 +78,8 @@ internal sealed class NodeAuthenticator(
 
     /// <summary>
     /// The identity of a client without credentials, or null if this node requires authentication. Authentication is
-    /// not required if the secret file allows anonymous access, or if the node has no secret and knows of no accounts.
+    /// not required if the secret file allows anonymous access, or if the node has no secret and knows of no accounts
+    /// in any database.
     /// </summary>
     /// <remarks>
     /// A node without a secret has no operator login, so it keeps accepting anonymous clients when halted or lagging.
@@ -67,7 +92,7 @@ internal sealed class NodeAuthenticator(
             : State() switch
             {
                 AccountState.Opening => null,
-                _ when !accounts().Accounts.IsEmpty => null,
+                _ when !accounts().Accounts.IsEmpty || Databases.HasAccounts => null,
                 AccountState.Rebuilding or AccountState.Witness => Caller.Observer,
                 _ => Caller.Anonymous,
             };
@@ -100,6 +125,56 @@ internal sealed class NodeAuthenticator(
         : secrets.AllowsAnonymous ? "anonymous"
         : "login";
 
+    /// <summary>Creates the authenticator of a named database, or for null, of one that doesn't exist.</summary>
+    internal NodeAuthenticator For(HostedDatabase? database)
+    {
+        AccountMonitor? monitor = database is null ? null : new AccountMonitor(database.Machine, NodeTime);
+        monitor?.Attach(database!.Group);
+        return new NodeAuthenticator(secrets, () => database?.Machine.Accounts ?? AccountList.Empty, time)
+        {
+            Root = this,
+            Database = database,
+            Tokens = Tokens,
+            Throttle = Throttle,
+            SharesReaders = SharesReaders,
+            WithSender = database is null ? WithSender : database.Machine.WithSender,
+
+            // Without a secret, the default database's accounts also decide whether logins are required.
+            State = () =>
+                monitor?.State is { } own && (own != AccountState.Current || secrets is not null) ? own : State(),
+            WaitForState = async cancellation =>
+            {
+                await (monitor?.WaitAsync(cancellation) ?? ValueTask.CompletedTask);
+                await WaitForState(cancellation);
+            },
+        };
+    }
+
+    /// <summary>Identifies a user across databases. An administrator has the same key in all of them.</summary>
+    internal string KeyOf(Login login) =>
+        Database is { } own && IsOwn(login.Kind, login.Name) ? $"{own.Name}:{login.Name}" : login.Name;
+
+    /// <summary>Returns how this database sees a caller of the default database. Null means no access.</summary>
+    internal Caller? Accept(Caller? caller) => Root is null ? caller : caller?.AsExternal();
+
+    /// <summary>Returns a caller with current permissions, or null if the credentials are no longer valid.</summary>
+    /// <inheritdoc cref="EnsureAccountsLoaded" path="/exception"/>
+    internal Caller? Renew(Caller caller) =>
+        caller is not { Login: { } login, ProvedBy: { } provedBy } ? Unauthenticated
+        : caller.IsExternal && Root is { } root ? Accept(root.CallerOf(login, provedBy))
+        : CallerOf(login, provedBy);
+
+    public ValueTask<(GroupId Group, ILogins Logins)> SelectAsync(Hello hello, CancellationToken cancellation) =>
+        Databases.SelectAsync(hello, cancellation);
+
+    public ValueTask<IAuditingGuard> ForCallAsync(
+        Hello caller,
+        GroupId group,
+        ushort method,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => Databases.ForCallAsync(caller, group, method, timeout, cancellation);
+
     public NodeVitals AddFacts(NodeVitals vitals)
     {
         vitals = CredentialFileRules.SecretProblem.Set(vitals, secrets?.FindProblem());
@@ -110,7 +185,9 @@ internal sealed class NodeAuthenticator(
                 : secrets.AllowsAnonymous ? AccessRules.Optional
                 : AccessRules.Required
         );
-        AccountToken? token = Tokens.FindFirstToExpire(accounts(), time.GetUtcNow());
+        AccountToken? token = (Host?.Machines.Select(static each => each.Accounts) ?? [accounts()])
+            .Select(each => Tokens.FindFirstToExpire(each, time.GetUtcNow()))
+            .MinBy(static each => each?.Expires);
         Tokens.Save();
         return AccessRules.TokenExpires.Set(AccessRules.TokenId.Set(vitals, token?.Id), token?.Expires);
     }
@@ -140,7 +217,7 @@ internal sealed class NodeAuthenticator(
 
         return
             login.Kind != LoginKind.User
-            || await Throttle.WaitAsync(AddressKeyOf(remote), login.Name, HandshakeDelayMax, cancellation)
+            || await Throttle.WaitAsync(AddressKeyOf(remote), KeyOf(login), HandshakeDelayMax, cancellation)
             ? Find(login, remote)
             : null;
     }
@@ -150,7 +227,7 @@ internal sealed class NodeAuthenticator(
         ArgumentNullException.ThrowIfNull(login);
         if (login.Kind == LoginKind.User)
         {
-            Throttle.RecordAttempt(AddressKeyOf(remote), login.Name, isProved);
+            Throttle.RecordAttempt(AddressKeyOf(remote), KeyOf(login), isProved);
         }
         else if (!isProved)
         {
@@ -165,6 +242,11 @@ internal sealed class NodeAuthenticator(
     public HelloRefusal? Judge(Hello hello)
     {
         ArgumentNullException.ThrowIfNull(hello);
+        if (Root is null && DatabaseAccess.SelectionOf(hello) is { } selected)
+        {
+            return Databases.Judge(hello, selected);
+        }
+
         if (Unauthenticated is not null)
         {
             // Accept every peer, including other nodes, which a rebuilding node needs in order to catch up. Each call
@@ -210,6 +292,9 @@ internal sealed class NodeAuthenticator(
 
     public string? AccountOf(Hello caller) => CallerOf(caller)?.AccountName;
 
+    /// <inheritdoc cref="Caller.IsExternal"/>
+    internal bool IsExternal(Hello caller) => CallerOf(caller) is { IsExternal: true };
+
     public bool MayResolveAll(Hello caller) => LastKnown(caller).UserOfWrites is null;
 
     public string? DescribeForAudit(ReadOnlyMemory<byte> command) =>
@@ -233,6 +318,15 @@ internal sealed class NodeAuthenticator(
         if (form == WriteForm.Command && SharesReaders && CommandSender.IsPresent(command.Span))
         {
             throw new RejectedException(RejectReason.Malformed, "Only a node may add the sender to a command.");
+        }
+
+        if (
+            form == WriteForm.Command
+            && SharesReaders
+            && command.Span is [SqlFormat.Version, (byte)SqlCommandKind.Database, ..]
+        )
+        {
+            throw new RejectedException(RejectReason.Unauthorized, "Only a node may change the state of a database.");
         }
 
         bool isOfData = form switch
@@ -344,10 +438,24 @@ internal sealed class NodeAuthenticator(
 
     private bool UsesAccounts(LoginKind? kind) => secrets is null || kind != LoginKind.Secret;
 
+    // A named database's own account takes precedence over an administrator of the same name.
+    private bool IsOwn(LoginKind kind, string name) =>
+        kind == LoginKind.Token
+            ? accounts().Tokens.ContainsKey(name)
+            : kind == LoginKind.User && accounts().Accounts.ContainsKey(name);
+
+    private Verifier? LookupAdministrator(LoginKind kind, string name)
+    {
+        AccountList list = accounts();
+        string user = kind == LoginKind.Token ? list.Tokens.GetValueOrDefault(name)?.User ?? "" : name;
+        return list.Accounts.GetValueOrDefault(user) is { Rights.IsAdministrator: true } ? Lookup(kind, name) : null;
+    }
+
     private Verifier? Lookup(LoginKind kind, string name) =>
         kind switch
         {
             LoginKind.Secret => secrets?.Find(name),
+            _ when Root is { } root && !IsOwn(kind, name) => root.LookupAdministrator(kind, name),
             LoginKind.User => accounts().Accounts.GetValueOrDefault(name)?.Password,
             LoginKind.Token => accounts().Tokens.GetValueOrDefault(name) is { } token
             && !(token.Expires <= time.GetUtcNow())
@@ -358,6 +466,11 @@ internal sealed class NodeAuthenticator(
 
     private Caller? LookupCaller(Login login, Verifier provedBy)
     {
+        if (Root is { } root && !IsOwn(login.Kind, login.Name))
+        {
+            return Accept(root.LookupCaller(login, provedBy));
+        }
+
         if (!provedBy.IsSameAs(Lookup(login.Kind, login.Name)))
         {
             return null;
@@ -372,9 +485,19 @@ internal sealed class NodeAuthenticator(
         }
 
         return login.Kind == LoginKind.Secret ? new Caller("the operator", All, login, provedBy)
-            : list.Accounts.GetValueOrDefault(name) is { } account ? new Caller(name, account.Rights, login, provedBy)
+            : list.Accounts.GetValueOrDefault(name) is { } account
+                ? new Caller(name, RightsOf(account), login, provedBy) { Database = Database?.Id }
             : null;
     }
+
+    // The permission admin covers the whole cluster, so a named database can't grant it, whatever its file contains.
+    private AccountRights RightsOf(Account account) =>
+        Root is not null && account.Rights.IsAdministrator
+            ? AccountRights.None with
+            {
+                Everywhere = TableAccess.Read | TableAccess.Write,
+            }
+            : account.Rights;
 
     private static string AddressKeyOf(string remote) =>
         LoginThrottle.AddressKeyOf(
@@ -389,8 +512,11 @@ internal sealed class NodeAuthenticator(
         }
     }
 
+    // A restored copy has the same verifiers as its source, so the handshake decides whose login this is.
     private Caller? CallerOf(Hello hello) =>
-        hello is { Login: { } login, ProvedBy: { } provedBy } ? LookupCaller(login, provedBy) : null;
+        hello is not { Login: { } login, ProvedBy: { } provedBy } ? null
+        : Root is { } root && DatabaseAccess.SelectionOf(hello) is null ? Accept(root.LookupCaller(login, provedBy))
+        : LookupCaller(login, provedBy);
 
     private Caller RequireCaller(Hello hello) =>
         UsesAccounts(hello.Login?.Kind) && Unavailable is { } state
@@ -398,7 +524,7 @@ internal sealed class NodeAuthenticator(
             : LastKnown(hello);
 
     // An authenticated connection may just have lost its credentials and be about to be closed.
-    private Caller LastKnown(Hello hello) =>
+    internal Caller LastKnown(Hello hello) =>
         CallerOf(hello)
         ?? Unauthenticated
         ?? throw new RejectedException(RejectReason.Unauthorized, "The credentials are no longer valid.");
@@ -409,6 +535,14 @@ internal sealed class NodeAuthenticator(
     /// </summary>
     internal Verifier DummyVerifier(Login login)
     {
+        // Use the default database's salt, or comparing the two would reveal its users.
+        if (Root is { } root)
+        {
+            byte[] none = new byte[SHA256.HashSizeInBytes];
+            Verifier model = root.Lookup(login.Kind, login.Name) ?? root.DummyVerifier(login);
+            return new Verifier(model.Salt, model.Iterations, none, none);
+        }
+
         // As with a real account, the same name gets the same salt every time, and on every node that has the same
         // cluster secret.
         byte[] key = HMACSHA256.HashData(PageKeys[0], "salts of nobody"u8);

@@ -13,6 +13,9 @@ internal sealed record ChangeFailure(int Status, string Code, string Message, lo
     /// <summary>Whether the same request may succeed later, or on another node.</summary>
     internal bool IsTransient => Status == StatusCodes.Status503ServiceUnavailable;
 
+    internal static ChangeFailure Dropped { get; } =
+        new(StatusCodes.Status404NotFound, "database_dropped", "the database was dropped");
+
     internal static ChangeFailure Unavailable(string message) =>
         new(StatusCodes.Status503ServiceUnavailable, "unavailable", message);
 
@@ -20,7 +23,7 @@ internal sealed record ChangeFailure(int Status, string Code, string Message, lo
     {
         if (failure is not ChangeStreamException refused)
         {
-            return Unavailable(failure.Message);
+            return Failures.IsOfMissingGroup(failure) ? Dropped : Unavailable(failure.Message);
         }
 
         (int status, string code) = refused.Error switch

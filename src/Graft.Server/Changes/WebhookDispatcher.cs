@@ -18,6 +18,7 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
     private readonly ClusterId _cluster;
     private readonly ISqlDatabase _database;
     private readonly WebhookStore _store;
+    private readonly WebhookClient _client;
     private readonly TimeProvider _time;
     private readonly ILogger? _logger;
     private readonly CancellationTokenSource _stopping = new();
@@ -29,26 +30,30 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
     private TaskCompletionSource _urgentChange = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long? _savedAt;
 
-    /// <param name="node">This node.</param>
+    /// <param name="cluster">The cluster's ID.</param>
+    /// <param name="group">The database's group.</param>
     /// <param name="database">The database, which must have a SQLite state machine.</param>
-    /// <param name="options">The server's configuration.</param>
+    /// <param name="client">The node's client for all webhooks.</param>
+    /// <param name="logger">Receives changes of a webhook's state.</param>
     /// <param name="time">The clock.</param>
-    internal WebhookDispatcher(GraftNode node, ISqlDatabase database, ServerOptions options, TimeProvider time)
+    internal WebhookDispatcher(
+        ClusterId cluster,
+        GraftGroup group,
+        ISqlDatabase database,
+        WebhookClient client,
+        ILogger? logger,
+        TimeProvider time
+    )
     {
-        (_group, _cluster, _database, _time) = (node.Group(), node.Cluster, database, time);
+        (_group, _cluster, _database, _client, _logger, _time) = (group, cluster, database, client, logger, time);
         _store = database.Machine!.Webhooks;
-        _logger = options.LoggerFactory?.CreateLogger("Graft");
-        Client = new WebhookClient([.. options.WebhookHosts], time);
         _loop = RunAsync();
     }
-
-    internal WebhookClient Client { get; }
 
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
         await _loop;
-        Client.Dispose();
         _stopping.Dispose();
     }
 
@@ -150,7 +155,7 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
                 && !_running.Exists(each => each.Sender.Webhook.Id == webhook.Id)
             )
             {
-                var sender = new WebhookSender(webhook, Client, _time, () =>
+                var sender = new WebhookSender(webhook, _client, _time, () =>
                     Volatile.Read(ref _urgentChange).TrySetResult()
                 )
                 {
@@ -226,7 +231,8 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
                 progress.Error.Length == 0 ? "is no longer failing"
                 : progress.IsSuspended ? $"has stopped: {progress.Error}"
                 : $"is failing: {progress.Error}";
-            LogState(_logger, stored.Name, what);
+            string name = _database.Machine!.State is { } named ? $"{stored.Name} of {named.Name}" : stored.Name;
+            LogState(_logger, name, what);
         }
     }
 

@@ -9,6 +9,7 @@ namespace Graft.Server;
 /// This node's view of the cluster. A method contacts other nodes only if documented to do so, and then with a short
 /// timeout.
 /// </summary>
+/// <remarks>Each database has its own view, whose <see cref="Group"/> replicates that database.</remarks>
 internal sealed class ClusterView
 {
     // A status page may take one second: half for the leader, and half for the other members if the leader doesn't
@@ -19,7 +20,7 @@ internal sealed class ClusterView
 
     internal ClusterView(GraftNode node, NodeAddress address, ServerOptions options, Timeline timeline)
     {
-        (Node, Group, Address, Options) = (node, node.Group(), address, options);
+        (Node, Group, Address, Options, Root) = (node, node.Group(), address, options, this);
         node.Health.Supplement = facts =>
         {
             DateTimeOffset now = TimeProvider.System.GetUtcNow();
@@ -38,7 +39,16 @@ internal sealed class ClusterView
 
     internal GraftNode Node { get; }
 
-    internal GraftGroup Group { get; }
+    internal GraftGroup Group { get; private set; }
+
+    /// <summary>The name of this view's database, or null for the default database.</summary>
+    internal string? DatabaseName { get; private set; }
+
+    /// <summary>The view of the default database.</summary>
+    internal ClusterView Root { get; }
+
+    /// <summary>The group of a named database, or null for the default database.</summary>
+    internal GroupId? NamedGroup => DatabaseName is null ? null : Group.Id;
 
     /// <summary>This node's advertised address.</summary>
     internal NodeAddress Address { get; }
@@ -64,11 +74,22 @@ internal sealed class ClusterView
     /// </summary>
     internal string OtherCluster
     {
-        get => Volatile.Read(ref _otherCluster);
-        set => Volatile.Write(ref _otherCluster, value);
+        get => Volatile.Read(ref Root._otherCluster);
+        set => Volatile.Write(ref Root._otherCluster, value);
     }
 
     internal bool IsVoter => Group.Members.IsVoter(Node.Id);
+
+    /// <summary>Creates the view of a named database.</summary>
+    internal ClusterView For(GraftGroup group, string name)
+    {
+        var view = (ClusterView)MemberwiseClone();
+        (view.Group, view.DatabaseName) = (group, name);
+        return view;
+    }
+
+    internal void SetIndex(RequestContext exchange, LogIndex index) =>
+        exchange.SetHeader(DatabaseIndex.Header, new DatabaseIndex(NamedGroup, index).ToString());
 
     internal void SetServedBy(RequestContext exchange) => exchange.SetHeader("X-RQLITE-SERVED-BY", Address.ToString());
 
@@ -91,9 +112,11 @@ internal sealed class ClusterView
             throw new RequestRefusedException(StatusCodes.Status503ServiceUnavailable, "leader not found");
         }
 
+        // A client that drops the selecting header must not reach the default database.
+        string selector = NamedGroup is { } id ? $"&{DatabaseSelector.IdParameter}={DatabaseSelector.Format(id)}" : "";
         exchange.Response.StatusCode = StatusCodes.Status301MovedPermanently;
         exchange.Response.Headers.Location =
-            $"{exchange.Request.Scheme}://{address}{exchange.Request.Path}{exchange.Request.QueryString}";
+            $"{exchange.Request.Scheme}://{address}{exchange.Request.Path}{exchange.Request.QueryString}{selector}";
         return true;
     }
 

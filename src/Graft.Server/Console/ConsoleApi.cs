@@ -4,20 +4,17 @@ namespace Graft.Server;
 /// The routes that the console needs in addition to the administration API. Any client may call them, not only the
 /// console.
 /// </summary>
-internal sealed class ConsoleApi
+internal static class ConsoleApi
 {
-    internal ConsoleApi(
+    internal static Route[] NodeRoutes(
         ClusterView cluster,
-        NodeHealthCollector vitals,
         MetricHistory history,
         HttpLogins logins,
         ConsoleParts parts
     )
     {
         var login = new LoginApi(cluster, logins, parts.Pages);
-        var schema = new SchemaApi(vitals.Database, vitals);
-        var statements = new StatementsApi(vitals.Database);
-        Routes =
+        return
         [
             new Route("/api/v1/login", RequiredPermission.Nothing)
             {
@@ -33,6 +30,15 @@ internal sealed class ConsoleApi
                 Get = new TimelineApi(cluster, parts.Timeline).ListAsync,
             },
             new Route("/api/v1/metrics/history", RequiredPermission.Login) { Get = history.ReadAsync },
+        ];
+    }
+
+    internal static Route[] DatabaseRoutes(ClusterView cluster, ISqlDatabase database, NodeHealthCollector vitals)
+    {
+        var schema = new SchemaApi(cluster, database, vitals);
+        var statements = new StatementsApi(database);
+        return
+        [
             new Route("/api/v1/schema", RequiredPermission.Reading)
             {
                 Selects = DatabaseSelection.Application,
@@ -53,6 +59,4 @@ internal sealed class ConsoleApi
             },
         ];
     }
-
-    internal IReadOnlyList<Route> Routes { get; }
 }

@@ -110,7 +110,8 @@ internal sealed class LoginApi(ClusterView cluster, HttpLogins logins, CookieAut
         }
 
         exchange.SetHeader("Cache-Control", "no-store");
-        (byte[] nonce, Verifier verifier) = await logins.ChallengeAsync(new Login(kind, name, 0), exchange.Aborted);
+        HttpLogins selected = exchange.Database?.Logins ?? logins;
+        (byte[] nonce, Verifier verifier) = await selected.ChallengeAsync(new Login(kind, name, 0), exchange.Aborted);
         await exchange.RespondJsonAsync(json =>
             JsonTree.Write(
                 json,

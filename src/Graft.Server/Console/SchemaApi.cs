@@ -4,9 +4,10 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>Returns query plans, and the parts of the schema that the caller may see.</summary>
+/// <param name="cluster">The database's view of the cluster.</param>
 /// <param name="database">The database.</param>
 /// <param name="vitals">Provides the database size.</param>
-internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vitals)
+internal sealed class SchemaApi(ClusterView cluster, ISqlDatabase database, NodeHealthCollector vitals)
 {
     private const string Explain = "EXPLAIN QUERY PLAN ";
     private const int AnswerBytesMax = 16 << 20;
@@ -80,7 +81,7 @@ internal sealed class SchemaApi(ISqlDatabase database, NodeHealthCollector vital
     {
         if (await DatabaseOf(exchange).FindOtherGroupAsync(exchange.Timeout, exchange.Aborted) is null)
         {
-            return (await vitals.ReadAsync()).DatabaseBytes;
+            return (await vitals.ReadAsync(cluster.Group.Id)).DatabaseBytes;
         }
 
         SqlStatement[] pragmas = [new("PRAGMA page_count"), new("PRAGMA page_size")];

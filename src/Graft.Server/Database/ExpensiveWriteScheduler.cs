@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
@@ -47,6 +48,16 @@ internal sealed class ExpensiveWriteScheduler(
 
     /// <summary>Counts the writes that wait here toward the running write's time limit.</summary>
     internal ActivityMonitor? Activity { get; init; }
+
+    /// <summary>Gives each database its own scheduler, so that an expensive write delays no other database.</summary>
+    internal static Func<GroupId, IWriteTurns?> PerDatabase(DatabaseHost? host, TimeSpan timeout)
+    {
+        ConditionalWeakTable<SqliteStateMachine, ExpensiveWriteScheduler> schedulers = [];
+        return group => host?.FindMachine(group) is { } machine ? schedulers.GetOrAdd(machine, Create, timeout) : null;
+
+        static ExpensiveWriteScheduler Create(SqliteStateMachine machine, TimeSpan timeout) =>
+            new(machine.TookLong, timeout, TimeProvider.System) { Activity = machine.Activity };
+    }
 
     public bool Needs(ReadOnlyMemory<byte> command)
     {

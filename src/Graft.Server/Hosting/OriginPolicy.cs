@@ -16,10 +16,11 @@ internal sealed class OriginPolicy(IEnumerable<string> allowed)
 
     // libSQL clients send a version header, and send their token even to a node without authentication.
     private const string AllowedHeaders =
-        "Content-Type, Idempotency-Key, Last-Event-ID, X-Libsql-Client-Version, Cache-Control, Authorization";
+        "Content-Type, Idempotency-Key, Last-Event-ID, X-Libsql-Client-Version, Cache-Control, "
+        + "X-Namespace, X-Graft-Database-Id, Authorization";
 
     private const string ExposedHeaders =
-        "X-Graft-Index, X-Graft-Level, X-Graft-Note, X-Graft-Outcome, X-Graft-Transaction, "
+        "X-Graft-Database-Id, X-Graft-Index, X-Graft-Level, X-Graft-Note, X-Graft-Outcome, X-Graft-Transaction, "
         + "X-Graft-Write, X-RQLITE-SERVED-BY, X-RQLITE-VERSION, Retry-After";
 
     private const string PreflightSeconds = "600";

@@ -63,7 +63,6 @@ internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetw
             request.Headers.Authorization.Count == 0
             || request.Headers.Authorization.ToString().StartsWith("Bearer ", StringComparison.Ordinal)
         )
-        && HranaNamespaces.FindSelector(request) is null
         && gate.ValidateHost(request.Host.Host, request.Host.Value ?? "", origin: "") is null
         && gate.ValidateSite(request.Headers, request.Path.Value ?? "") is null;
 }

@@ -89,6 +89,7 @@ internal sealed record HranaError(string Message, string Code)
             failure switch
             {
                 HranaException own => own.Code,
+                _ when Failures.IsOfMissingGroup(failure) => HranaException.NoDatabase,
                 RejectedException { Reason: RejectReason.Unauthorized } => "SQLITE_AUTH",
                 RejectedException { Reason: RejectReason.TooLarge } => "SQLITE_TOOBIG",
                 RejectedException { Reason: RejectReason.DiskFull } => "SQLITE_FULL",
@@ -111,6 +112,9 @@ internal sealed class HranaException(string code, string message) : Exception(me
 {
     /// <summary>The code for a body that can't be parsed.</summary>
     internal const string Malformed = "PROTOCOL_ERROR";
+
+    /// <summary>The code for a database that doesn't exist.</summary>
+    internal const string NoDatabase = "NAMESPACE_NOT_FOUND";
 
     internal string Code => code;
 

@@ -21,13 +21,22 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
 
     private static readonly TimeSpan ConnectMax = TimeSpan.FromSeconds(3);
     private static readonly HttpRequestOptionsKey<NodeAddress> AddressOption = new("place");
-    private static readonly string[] Sent = ["Authorization", "X-Libsql-Client-Version", IdempotencyKey.Header];
+    private static readonly string[] Sent =
+    [
+        "Authorization",
+        "X-Libsql-Client-Version",
+        IdempotencyKey.Header,
+        DatabaseSelector.Header,
+        DatabaseSelector.BinaryHeader,
+        DatabaseSelector.IdHeader,
+    ];
     private static readonly string[] Returned =
     [
         "Content-Type",
         "WWW-Authenticate",
         "X-RQLITE-SERVED-BY",
         "X-Graft-Outcome",
+        DatabaseSelector.IdHeader,
     ];
 
     // No timeout here: the node that holds the stream enforces the time limits.

@@ -43,6 +43,12 @@ internal sealed class HranaHttp(
             Running("/v3-protobuf/cursor", isProtobuf: true, isCursor: true),
         ];
 
+    internal static HranaException Unauthenticated() =>
+        new("AUTH_FAILED", "authentication required: send a valid token in the header Authorization: Bearer TOKEN")
+        {
+            Status = StatusCodes.Status401Unauthorized,
+        };
+
     private static Route ProbeRoute(string path) =>
         new(path, RequiredPermission.Nothing)
         {
@@ -52,6 +58,7 @@ internal sealed class HranaHttp(
     private Route Running(string path, bool isProtobuf, bool isCursor) =>
         new(path, RequiredPermission.Nothing)
         {
+            Authenticates = true,
             Selects = DatabaseSelection.Default,
             Keys = KeyHandling.ByHandler,
             Post = exchange => RunAsync(exchange, isProtobuf, isCursor),
@@ -60,6 +67,7 @@ internal sealed class HranaHttp(
     private Route Single(string path, HranaKind kind) =>
         new(path, RequiredPermission.Nothing)
         {
+            Authenticates = true,
             Selects = DatabaseSelection.Default,
             Keys = KeyHandling.ByHandler,
             Post = exchange => RunSingleAsync(exchange, kind),
@@ -68,14 +76,8 @@ internal sealed class HranaHttp(
     private async ValueTask<ReadOnlyMemory<byte>> AdmitAsync(RequestContext exchange)
     {
         exchange.Admit(
-            await logins.IdentifyAsync(exchange.Http)
-                ?? throw new HranaException(
-                    "AUTH_FAILED",
-                    "authentication required: send a valid token in the header Authorization: Bearer TOKEN"
-                )
-                {
-                    Status = StatusCodes.Status401Unauthorized,
-                }
+            (exchange.Database is { } named ? named.Caller : await logins.IdentifyAsync(exchange.Http))
+                ?? throw Unauthenticated()
         );
         return await exchange.ReadBodyAsync();
     }
@@ -138,7 +140,10 @@ internal sealed class HranaHttp(
             if (
                 staysOpen
                 && relay.IsDraining
-                && (pipeline.Baton is null || PortableState.Read(pipeline.Baton, client.Caller.Name) is not null)
+                && (
+                    pipeline.Baton is null
+                    || PortableState.Read(pipeline.Baton, streams.UserOf(client.Caller)) is not null
+                )
                 && await relay.TryPlaceElsewhereAsync(exchange, body, logins.Policy)
             )
             {
@@ -237,10 +242,10 @@ internal sealed class HranaHttp(
         }
     }
 
-    private static bool IsStateless(string? baton, HranaClient client) =>
+    private bool IsStateless(string? baton, HranaClient client) =>
         baton is null
-        || PortableState.Read(baton, client.Caller.Name) is not null
-        || HranaStreamRegistry.IsReplaceable(baton);
+        || PortableState.Read(baton, streams.UserOf(client.Caller)) is not null
+        || streams.IsReplaceable(baton);
 
     // The Rust client reads a response only if the status is 200, and drops a baton only if the response contains no
     // baton. Given an error status, that client would resend an expired baton forever.
@@ -280,7 +285,7 @@ internal sealed class HranaHttp(
             return new HttpStream(resources, client);
         }
 
-        if (PortableState.Read(baton, client.Caller.Name) is { } numbers)
+        if (PortableState.Read(baton, streams.UserOf(client.Caller)) is { } numbers)
         {
             return new HttpStream(resources, client, numbers);
         }
@@ -290,7 +295,7 @@ internal sealed class HranaHttp(
             return await streams.TakeAsync(baton, client.Caller, cancellation);
         }
         catch (HranaException exception)
-            when (exception.Status == StatusCodes.Status410Gone && HranaStreamRegistry.IsReplaceable(baton))
+            when (exception.Status == StatusCodes.Status410Gone && streams.IsReplaceable(baton))
         {
             return new HttpStream(resources, client, PortableState.Lost);
         }
@@ -316,7 +321,9 @@ internal sealed class HranaHttp(
 
             PortableState? portable = stream.Portable;
             isKept = !stream.IsClosed && portable is null;
-            string? baton = stream.IsClosed ? null : portable?.ToBaton(stream.Client.Caller.Name) ?? streams.NewBaton();
+            string? baton = stream.IsClosed
+                ? null
+                : portable?.ToBaton(streams.UserOf(stream.Client.Caller)) ?? streams.NewBaton();
             writer.EndPipeline(baton);
             if (isKept)
             {
@@ -354,7 +361,7 @@ internal sealed class HranaHttp(
                 streams.BeginCursor(newBaton);
             }
 
-            string baton = newBaton ?? portable!.Value.ToBaton(exchange.Caller.Name);
+            string baton = newBaton ?? portable!.Value.ToBaton(streams.UserOf(exchange.Caller));
             await SendCursorAsync(exchange, stream, resolved.Steps, writer, baton);
             if (newBaton is not null)
             {

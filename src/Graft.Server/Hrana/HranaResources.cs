@@ -2,18 +2,20 @@ using Graft.Sqlite;
 
 namespace Graft.Server;
 
-/// <summary>The resources shared by all Hrana streams on this node: the database and the per-client quotas.</summary>
+/// <summary>The resources shared by a database's Hrana streams: the database and the per-client quotas.</summary>
 /// <param name="open">Opens a connection, given a memory lease for the connection's results.</param>
 /// <param name="database">Describes statements.</param>
 /// <param name="bodies">The memory budget for requests.</param>
 /// <param name="responses">The memory budget for large responses.</param>
 /// <param name="options">The limits.</param>
+/// <param name="root">The default database's resources, whose quotas apply to the whole node.</param>
 internal sealed class HranaResources(
     Func<HranaClient, ResponseMemoryLease, ISqlConnection> open,
     ISqlDatabase database,
     MemoryBudget bodies,
     MemoryBudget responses,
-    ServerOptions options
+    ServerOptions options,
+    HranaResources? root = null
 )
 {
     // Clients store a few hundred SQL texts of a few kilobytes each.
@@ -23,13 +25,13 @@ internal sealed class HranaResources(
     internal const string TooManySockets = "too many WebSocket connections are open; retry later";
 
     // A stream costs about as much as an HTTP connection.
-    private readonly MemoryBudget _streamSlots = new(options.HttpConnectionsMax);
-    private readonly MemoryBudget _texts = new(TextsBytesMax);
+    private readonly MemoryBudget _streamSlots = root?._streamSlots ?? new(options.HttpConnectionsMax);
+    private readonly MemoryBudget _texts = root?._texts ?? new(TextsBytesMax);
 
     /// <summary>
     /// The quota of WebSockets. Each WebSocket occupies an HTTP connection slot and can't be evicted, even while idle.
     /// </summary>
-    internal MemoryBudget Sockets { get; } = new(Math.Max(1, options.HttpConnectionsMax / 2));
+    internal MemoryBudget Sockets { get; } = root?.Sockets ?? new(Math.Max(1, options.HttpConnectionsMax / 2));
 
     internal long RequestBytesMax => options.RequestBytesMax;
 

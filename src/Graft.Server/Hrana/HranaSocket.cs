@@ -70,7 +70,7 @@ internal sealed class HranaSocket(
                 );
                 await CloseAsync(WebSocketCloseStatus.PolicyViolation, violation.Message);
             }
-            catch (OverloadedException unavailable)
+            catch (GraftException unavailable)
             {
                 // This node's copy of the accounts is no longer current. Requests in progress complete before the
                 // socket closes.
@@ -114,7 +114,10 @@ internal sealed class HranaSocket(
         }
 
         await _outstanding.DrainAsync();
-        await CloseAsync(WebSocketCloseStatus.EndpointUnavailable, "this node is stopping");
+        await CloseAsync(
+            WebSocketCloseStatus.EndpointUnavailable,
+            logins.IsDropped ? "the database was dropped" : "this node is stopping"
+        );
         await _aborted.CancelAsync();
     }
 
@@ -195,7 +198,8 @@ internal sealed class HranaSocket(
         }
 
         await logins.ExpectAccountsAsync(_aborted.Token);
-        if (!client.Caller.IsSameAs(logins.Renew(client.Caller)))
+        Caller? renewed = await logins.ConfirmAsync(logins.Renew(client.Caller), default, _aborted.Token);
+        if (!client.Caller.IsSameAs(renewed))
         {
             throw new HranaException(
                 "AUTH_FAILED",

@@ -13,7 +13,8 @@ namespace Graft.Server;
 /// </remarks>
 /// <param name="node">This node.</param>
 /// <param name="time">The clock.</param>
-internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsyncDisposable
+/// <param name="named">The group of a named database, or null for the default database.</param>
+internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time, GroupId? named = null) : IAsyncDisposable
 {
     /// <summary>How long an idle stream is kept.</summary>
     internal static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(30);
@@ -24,7 +25,7 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
     private const int RandomBytes = 24;
 
     // The suffix of a baton whose stream can be replaced by a new one. It follows the random bytes.
-    private const string Replaceable = ".numbers";
+    private readonly string _replaceable = $".numbers{named}";
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (HttpStream Stream, ITimer Idle)> _kept = new(StringComparer.Ordinal);
@@ -71,12 +72,15 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time) : IAsy
         string random = Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(RandomBytes));
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{node.Value:x}.{random}{(isReplaceable ? Replaceable : "")}"
+            $"{node.Value:x}.{random}{(isReplaceable ? _replaceable : "")}"
         );
     }
 
     /// <summary>Whether a new stream can replace the one with this baton.</summary>
-    internal static bool IsReplaceable(string baton) => baton.EndsWith(Replaceable, StringComparison.Ordinal);
+    internal bool IsReplaceable(string baton) => baton.EndsWith(_replaceable, StringComparison.Ordinal);
+
+    /// <summary>Returns the owner of a portable baton, which must not continue in another database.</summary>
+    internal string UserOf(Caller caller) => named is null ? caller.Name : $"{named}:{caller.Name}";
 
     /// <summary>
     /// Holds a stream until the next request. The stream is closed if the idle timeout elapses first.

@@ -1,6 +1,6 @@
 namespace Graft.Server;
 
-/// <summary>The databases that a route's handlers can select by the <c>database</c> parameter.</summary>
+/// <summary>The databases that a route can select by the <c>database</c> parameter under <c>graft run</c>.</summary>
 internal enum DatabaseSelection
 {
     /// <summary>The handlers serve the whole node or cluster, so any database that exists may be named.</summary>

@@ -27,6 +27,7 @@ internal static class Failures
         failure
             is RequestRefusedException
                 or GraftException
+                or DatabaseException
                 or BadHttpRequestException
                 or ApplyHaltedException
                 or SnapshotException
@@ -34,6 +35,12 @@ internal static class Failures
                 or NotSupportedException
                 or OperationCanceledException
         || IsOfChunk(failure);
+
+    /// <summary>Returns whether the group is gone, as after the drop of a named database.</summary>
+    internal static bool IsOfMissingGroup(Exception failure) =>
+        failure
+            is RejectedException { Reason: RejectReason.NoSuchGroup }
+                or ReadFailedException { Reason: RejectReason.NoSuchGroup };
 
     // The web server throws its own exception type for every other malformed body, but treats a chunk size that
     // overflows 32 bits as a broken connection.
@@ -127,7 +134,10 @@ internal static class Failures
         }
 
         EndConnection(context);
-        context.Response.StatusCode = StatusOf(failure);
+        context.Response.StatusCode =
+            IsOfMissingGroup(failure) && headers.ContainsKey(DatabaseSelector.IdHeader)
+                ? StatusCodes.Status410Gone
+                : StatusOf(failure);
 
         // Replace node IDs with names only in a GraftException. Other errors may quote the request, or list IDs for the
         // client to choose from.
@@ -184,7 +194,10 @@ internal static class Failures
         {
             RequestRefusedException refused => refused.Status,
             BadHttpRequestException bad => bad.StatusCode,
-            MembershipRefusedException => StatusCodes.Status409Conflict,
+            DatabaseException { Error: DatabaseError.InvalidName } => StatusCodes.Status400BadRequest,
+            DatabaseException { Error: DatabaseError.NotFound } => StatusCodes.Status404NotFound,
+            DatabaseException { Error: DatabaseError.Unfinished } => StatusCodes.Status503ServiceUnavailable,
+            DatabaseException or MembershipRefusedException => StatusCodes.Status409Conflict,
             SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired } =>
                 StatusCodes.Status409Conflict,
             TransactionRefusedException { IsLockTimeout: true } => StatusCodes.Status503ServiceUnavailable,

@@ -52,6 +52,7 @@ internal sealed class RequestAudit(NodeEvents? events)
     {
         ConnectionInfo connection = exchange.Http.Connection;
         string request = $"{exchange.Request.Method} {route.Path}";
+        request += exchange.Database is { } database ? $" in database {database.Name}" : "";
         string? action = route.IsBackup ? AuditEvent.Backup : exchange.AuditAction;
         new AuditEvent(
             AuditEvent.UserOf(exchange.Caller.Login, exchange.Caller.AccountName),

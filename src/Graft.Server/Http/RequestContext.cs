@@ -53,13 +53,16 @@ internal sealed class RequestContext(
     internal string Share =>
         _share ??= Caller.Login is null
             ? LoginThrottle.AddressKeyOf(context.Connection.RemoteIpAddress)
-            : $"user {Caller.Name}";
+            : $"user{Caller.Database} {Caller.Name}";
 
     /// <summary>Whether the response is embedded in a gRPC response, which has its own status for failures.</summary>
     internal bool IsWithinCall { get; init; }
 
     /// <summary>An error that only an authenticated caller may see. <see cref="Admit"/> throws it.</summary>
     internal RequestRefusedException? PendingRefusal { private get; set; }
+
+    /// <summary>The named database that the request selects, or null for the default database.</summary>
+    internal DatabaseLogin? Database { get; set; }
 
     /// <summary>The details that a handler adds to the request's <see cref="AuditEvent.Action"/>.</summary>
     internal string? AuditAction { get; set; }

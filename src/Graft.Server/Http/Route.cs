@@ -35,6 +35,12 @@ internal sealed record Route(string Path, RequiredPermission Needs, bool IsPrefi
     /// <summary>The permission required for methods other than <c>GET</c>, if different.</summary>
     internal RequiredPermission? NeedsToChange { get; init; }
 
+    /// <summary>Whether the route belongs to no database. The accounts of named databases may not use it.</summary>
+    internal bool IsClusterWide { get; init; }
+
+    /// <summary>Whether the handler demands a login itself, although <see cref="Needs"/> requires none.</summary>
+    internal bool Authenticates { get; init; }
+
     internal DatabaseSelection Selects { get; init; }
 
     /// <summary>How the route honors <c>Idempotency-Key</c>, unless <see cref="PostReads"/> is set.</summary>

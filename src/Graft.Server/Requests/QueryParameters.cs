@@ -19,16 +19,7 @@ internal sealed class QueryParameters
         "time_limit",
     ];
     private static readonly string[] Integers = ["retries", "trailing_logs"];
-    private static readonly string[] Counts =
-    [
-        "min_index",
-        "step_budget",
-        "max_rows",
-        "max_bytes",
-        "from",
-        "count",
-        "before",
-    ];
+    private static readonly string[] Counts = ["step_budget", "max_rows", "max_bytes", "from", "count", "before"];
 
     private static readonly TimeSpan DurationMax = TimeSpan.FromDays(30);
 
@@ -86,6 +77,13 @@ internal sealed class QueryParameters
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long count) ? count
         : throw new RequestRefusedException($"{name} is not a valid integer");
 
+    /// <summary>Returns the index that a read must include, or null if there is none.</summary>
+    /// <exception cref="RequestRefusedException">The value is invalid.</exception>
+    internal DatabaseIndex? MinIndex() =>
+        Find("min_index") is { } text
+            ? DatabaseIndex.Parse(text) ?? throw new RequestRefusedException("min_index is not a valid integer")
+            : null;
+
     /// <summary>Returns a Boolean parameter, which is true without a value and false if it is absent.</summary>
     /// <exception cref="RequestRefusedException">The value isn't a Boolean.</exception>
     internal bool IsTrue(string name) =>
@@ -122,6 +120,7 @@ internal sealed class QueryParameters
             }
         }
 
+        _ = MinIndex();
         foreach (string name in Counts)
         {
             // Only the routes of row changes accept from=now. The others reject it when they read the count.

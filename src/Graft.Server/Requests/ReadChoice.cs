@@ -15,10 +15,23 @@ internal readonly record struct ReadChoice(ReadConsistency Consistency, LogIndex
     /// <summary>Determines the consistency for a request.</summary>
     /// <param name="parameters">The request's parameters.</param>
     /// <param name="isVoter">Whether this node is a voter, which decides the meaning of <c>auto</c>.</param>
-    internal static ReadChoice Of(QueryParameters parameters, bool isVoter)
+    /// <param name="named">The group of the selected database, or null for the default database.</param>
+    internal static ReadChoice Of(QueryParameters parameters, bool isVoter, GroupId? named = null)
     {
+        DatabaseIndex? index = parameters.MinIndex();
+        if (index is { Group: var group } && group != named)
+        {
+            // A bare index may be from any database that has had this name.
+            return group is null
+                ? new ReadChoice(ReadConsistency.Linearizable, null, "linearizable")
+                : throw new RequestRefusedException(
+                    410,
+                    "min_index is from another database, or from a dropped one; repeat the read without min_index"
+                );
+        }
+
         string? level = parameters.Find("level")?.ToLowerInvariant();
-        LogIndex? after = parameters.Count("min_index") is { } index ? new LogIndex((ulong)index) : null;
+        LogIndex? after = index?.Index;
         TimeSpan freshness = parameters.Duration("freshness");
 
         // With only min_index, the client just wants to read its own write, and waiting for that needs no quorum.

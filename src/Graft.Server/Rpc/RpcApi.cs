@@ -135,7 +135,8 @@ internal sealed class RpcApi(
                 CultureInfo.InvariantCulture,
                 $"level=none&freshness={age.TotalMicroseconds:0}us"
             ),
-            V1.Consistency.AtLeast => string.Create(CultureInfo.InvariantCulture, $"min_index={request.AtLeast}"),
+            V1.Consistency.AtLeast =>
+                $"min_index={new DatabaseIndex(request.Group == 0 ? null : cluster.NamedGroup, new(request.AtLeast))}",
             V1.Consistency.Local => "level=none",
             _ => throw new RequestRefusedException($"unknown read consistency {consistency}"),
         };
@@ -182,13 +183,13 @@ internal sealed class RpcApi(
         return new HealthCheckResponse { Status = serves ? ServingStatus.Serving : ServingStatus.NotServing };
     }
 
-    // Zero, the value of an omitted field, means the default group.
-    private static void CheckGroup(ulong group)
+    // Zero, the value of an omitted field, means the selected database.
+    private void CheckGroup(ulong group)
     {
-        if (group > GraftNode.DefaultGroup.Value)
+        if (group != 0 && group != cluster.Group.Id.Value)
         {
             throw new RequestRefusedException(
-                $"unknown group {group}: a Graft server has only the default group, so omit the group field"
+                $"unknown group {group}: omit the group field, and select a database with the metadata x-namespace"
             );
         }
     }
@@ -220,7 +221,7 @@ internal sealed class RpcApi(
         inner.Admit(exchange.Caller);
         await serve(inner);
         await context.Response.BodyWriter.FlushAsync(exchange.Aborted);
-        _ = ulong.TryParse(context.Response.Headers["X-Graft-Index"], CultureInfo.InvariantCulture, out ulong index);
+        ulong index = DatabaseIndex.Parse(context.Response.Headers[DatabaseIndex.Header].ToString())?.Index.Value ?? 0;
         return (index, UnsafeByteOperations.UnsafeWrap(((ResponseBody)context.Response.Body).Buffer.WrittenMemory));
     }
 

@@ -23,6 +23,17 @@ internal static class RpcCall
 
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromDays(1);
 
+    internal static bool IsCall(HttpRequest request) =>
+        HttpProtocol.IsHttp2(request.Protocol)
+        && request.ContentType?.StartsWith(ContentType, StringComparison.Ordinal) == true;
+
+    /// <summary>Fails a call that hasn't reached its handler.</summary>
+    internal static void Refuse(HttpResponse response, Exception failure)
+    {
+        response.ContentType = ContentType;
+        WriteStatus(response, RpcStatuses.Of(failure));
+    }
+
     /// <summary>Serves a gRPC call and reports failures as a gRPC status.</summary>
     /// <param name="exchange">The request, whose caller is authenticated and has the route's permission.</param>
     /// <param name="parser">Parses the request message.</param>
@@ -34,10 +45,7 @@ internal static class RpcCall
     )
         where TRequest : IMessage<TRequest>
     {
-        if (
-            !HttpProtocol.IsHttp2(exchange.Request.Protocol)
-            || exchange.Request.ContentType?.StartsWith(ContentType, StringComparison.Ordinal) != true
-        )
+        if (!IsCall(exchange.Request))
         {
             throw new RequestRefusedException(
                 StatusCodes.Status415UnsupportedMediaType,

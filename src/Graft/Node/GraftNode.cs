@@ -66,7 +66,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         _leaderRequests = new LeaderRequests(_forwarder, network.Endpoint, runtime.Clock)
         {
             DefaultTimeout = options.DefaultTimeout,
-            Writes = new WriteScheduler(seams.Turns),
+            Writes = new WriteScheduler(seams.Turns, seams.GroupTurns),
             Transfers = new LeadershipTransfers(runtime, options.DependentGroup),
             Dependent = new DependentGroupGuard(runtime, options.DependentGroup),
         };

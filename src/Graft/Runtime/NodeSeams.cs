@@ -45,6 +45,9 @@ public sealed record NodeSeams
     /// </summary>
     public IWriteTurns? Turns { get; init; }
 
+    /// <summary>Returns a group's own scheduler, or null if the group uses <see cref="Turns"/>.</summary>
+    internal Func<GroupId, IWriteTurns?>? GroupTurns { get; init; }
+
     /// <summary>
     /// Gets the function that produces the node's health report (<see cref="CallMethod.Vitals"/>). If null, the report
     /// states whether the state machines are running. Called on the thread pool, and may access the disk.

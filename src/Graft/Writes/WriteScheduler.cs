@@ -4,8 +4,9 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>Submits commands to their group. On the leader, expensive commands first wait for their turn.</summary>
-/// <param name="turns">Identifies and schedules expensive commands, or null if no command waits.</param>
-internal sealed class WriteScheduler(IWriteTurns? turns)
+/// <param name="shared">Identifies and schedules expensive commands, or null if no command waits.</param>
+/// <param name="own">Returns the scheduler of a group that has its own.</param>
+internal sealed class WriteScheduler(IWriteTurns? shared, Func<GroupId, IWriteTurns?>? own = null)
 {
     private const int NumbersKept = 1024;
 
@@ -68,6 +69,7 @@ internal sealed class WriteScheduler(IWriteTurns? turns)
     )
     {
         command = group.Admit(command);
+        IWriteTurns? turns = own?.Invoke(group.Id) ?? shared;
         bool mayEnter = group.View.Role == Role.Leader && command.Length <= group.CommandBytesMax;
 
         // The turn may belong to a write that waits for the holder of the write lock.
