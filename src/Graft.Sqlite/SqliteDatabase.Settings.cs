@@ -229,9 +229,14 @@ public sealed partial class SqliteDatabase
         byte[] lastProposal = [];
         for (int pauses = 0; !cancellation.IsCancellationRequested; pauses++)
         {
+            bool mayBeRunning = false;
             if (
                 Machine.NextProposal(Group.Members, Group.HasLeaderRole) is { } proposal
                 && (pauses >= PausesUntilRepeated || !proposal.AsSpan().SequenceEqual(lastProposal))
+                && (
+                    SqlCommandCodec.PeekOwnKind(proposal) != SqlCommandKind.Renew
+                    || Machine.Budgets.TryBeginUpgrade(this)
+                )
             )
             {
                 try
@@ -239,14 +244,21 @@ public sealed partial class SqliteDatabase
                     await Group.WriteOwnedAsync(proposal, default, cancellation);
                     (lastProposal, pauses) = (proposal, 0);
                 }
-                catch (GraftException)
+                catch (GraftException failure)
                 {
                     // There is no leader, or the response was lost. The command is idempotent.
+                    mayBeRunning =
+                        failure is UnknownOutcomeException or RejectedException { Reason: RejectReason.TimedOut };
                 }
                 catch (OperationCanceledException)
                 {
-                    return;
+                    break;
                 }
+            }
+
+            if (!mayBeRunning)
+            {
+                Machine.Budgets.EndUpgrade(this);
             }
 
             if (Machine.TakeSpaceFreed())
@@ -262,6 +274,8 @@ public sealed partial class SqliteDatabase
 
             await Machine.Time.PauseAsync(OfferInterval, cancellation);
         }
+
+        Machine.Budgets.EndUpgrade(this);
     }
 
     private async Task RepairAsync(SqlRequest repair, CancellationToken cancellation)

@@ -151,6 +151,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             Space = _services.Space,
             Spool = effects?.Spool,
             Memory = Memory,
+            SharedPages = _services.SharedPages,
             Pin = pin,
             KnownSettings = () => effects?.SettingRows,
             OpenStatementReader = replica is StatementReplica statements ? statements.OpenConnection : null,

@@ -63,6 +63,8 @@ public sealed partial class SqliteStateMachine
     /// <summary>The engine that this node proposes for a new database.</summary>
     internal EngineBootstrap Bootstrap { get; }
 
+    internal NodeBudgets Budgets => _services.Budgets;
+
     /// <summary>
     /// Returns the next command that this node must propose for the configured engine or time zone; null if there is
     /// none.

@@ -16,11 +16,14 @@ namespace Graft.Sqlite;
 internal sealed class SqliteWorker : IDisposable
 {
     private readonly Queue<(Action Work, TaskCompletionSource Done)> _jobs = new();
-    private readonly Thread? _thread;
+    private readonly string _name;
+    private readonly bool _isInline;
+    private readonly TimeSpan _idleMax;
     private readonly TaskCreationOptions _completionOptions;
 
     // The remainder of a job that started on a caller's thread. The remainder runs before all queued jobs.
     private (Action Work, TaskCompletionSource Done)? _remainder;
+    private volatile Thread? _thread;
     private bool _isTaken;
     private bool _isDisposed;
 
@@ -31,18 +34,17 @@ internal sealed class SqliteWorker : IDisposable
     /// Whether continuations run on the worker thread, where further work runs immediately. A caller that submits work
     /// repeatedly then pays for one thread wake-up instead of one per step.
     /// </param>
-    internal SqliteWorker(string name, bool inline, bool keepsCaller = false)
+    /// <param name="isOnDemand">Whether the thread starts with the first job, and exits while there are none.</param>
+    internal SqliteWorker(string name, bool inline, bool keepsCaller = false, bool isOnDemand = false)
     {
+        (_name, _isInline, _idleMax) = (name, inline, isOnDemand ? IdleTimer.Interval : Timeout.InfiniteTimeSpan);
         _completionOptions = keepsCaller
             ? TaskCreationOptions.None
             : TaskCreationOptions.RunContinuationsAsynchronously;
-        if (inline)
+        if (!inline && !isOnDemand)
         {
-            return;
+            EnsureThread();
         }
-
-        _thread = new Thread(Run, InlineWork.LargeStackBytes) { Name = name, IsBackground = true };
-        _thread.UnsafeStart();
     }
 
     /// <summary>The budget that the thread is charged to; null if the jobs choose their own, or none.</summary>
@@ -59,6 +61,12 @@ internal sealed class SqliteWorker : IDisposable
         lock (_jobs)
         {
             _isDisposed = true;
+            if (_isTaken)
+            {
+                // The thread exits only after the job that is running on a caller's thread.
+                EnsureThread();
+            }
+
             Monitor.Pulse(_jobs);
         }
 
@@ -72,7 +80,7 @@ internal sealed class SqliteWorker : IDisposable
     /// <exception cref="ObjectDisposedException">The worker has been disposed.</exception>
     internal Task RunAsync(Action work)
     {
-        if (_thread is null || Thread.CurrentThread == _thread)
+        if (_isInline || Thread.CurrentThread == _thread)
         {
             work();
             return Task.CompletedTask;
@@ -82,6 +90,7 @@ internal sealed class SqliteWorker : IDisposable
         lock (_jobs)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
+            EnsureThread();
             _jobs.Enqueue((work, done));
             Monitor.Pulse(_jobs);
         }
@@ -97,7 +106,7 @@ internal sealed class SqliteWorker : IDisposable
     /// <exception cref="ObjectDisposedException">The worker has been disposed.</exception>
     internal Task RunForClientAsync(Action work)
     {
-        if (_thread is null || (SharedThreads is null && !InlineWork.IsOwnEvent))
+        if (_isInline || (SharedThreads is null && !InlineWork.IsOwnEvent))
         {
             return RunAsync(work);
         }
@@ -120,7 +129,7 @@ internal sealed class SqliteWorker : IDisposable
     /// <exception cref="ObjectDisposedException">The worker has been disposed.</exception>
     internal Task RunAsync(Func<bool> begin, Action rest)
     {
-        if (_thread is null || Thread.CurrentThread == _thread || !TryTake())
+        if (_isInline || Thread.CurrentThread == _thread || !TryTake())
         {
             return RunAsync(rest);
         }
@@ -145,7 +154,7 @@ internal sealed class SqliteWorker : IDisposable
     /// <exception cref="ObjectDisposedException">The worker has been disposed.</exception>
     internal ValueTask<TResult> RunShortAsync<TState, TResult>(Func<TState, TResult> work, TState state)
     {
-        if (_thread is null || Thread.CurrentThread == _thread)
+        if (_isInline || Thread.CurrentThread == _thread)
         {
             return new(work(state));
         }
@@ -179,8 +188,20 @@ internal sealed class SqliteWorker : IDisposable
             (_isTaken, _remainder) = (false, remainder);
             if (_remainder is not null || _jobs.Count > 0 || _isDisposed)
             {
+                EnsureThread();
                 Monitor.Pulse(_jobs);
             }
+        }
+    }
+
+    // Needs the lock, except in the constructor.
+    private void EnsureThread()
+    {
+        if (_thread is null)
+        {
+            var thread = new Thread(Run, InlineWork.LargeStackBytes) { Name = _name, IsBackground = true };
+            thread.UnsafeStart();
+            _thread = thread;
         }
     }
 
@@ -227,7 +248,11 @@ internal sealed class SqliteWorker : IDisposable
                         return;
                     }
 
-                    Monitor.Wait(_jobs);
+                    if (!Monitor.Wait(_jobs, _idleMax) && !_isTaken && _remainder is null && _jobs.Count == 0)
+                    {
+                        _thread = null;
+                        return;
+                    }
                 }
 
                 _isTaken = hasTaken = true;

@@ -44,6 +44,7 @@ internal sealed class EffectsReplica : IReplica
                 FlushBytes = options.WalBytesMax,
                 FoldBytes = long.CreateSaturating((Int128)options.WalBytesMax * FlushesPerFold),
                 ScrubBytesPerSecond = options.DigestBytesPerSecond,
+                Shared = services.SharedPages,
             }
         );
         _writer = new EffectsWriter(_store);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Graft.Pages;
 
 namespace Graft.Sqlite;
@@ -9,8 +10,10 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
 
     private static readonly byte[] NoEffects = [SqlEffects.Version, (byte)PageChange.None, 0, 0, 0];
 
+    // The shared pool would keep a buffer for the thread of each database.
+    private static readonly ArrayPool<byte> Buffers = ArrayPool<byte>.Create(1 << 30, maxArraysPerBucket: 16);
+
     private readonly DeltaEncoder _encoder = new(FixedSettings.PageSize);
-    private readonly byte[] _buffer = GC.AllocateUninitializedArray<byte>(partBytesMax);
 
     // The execution whose parts are being read.
     private ExecutionId _id;
@@ -32,15 +35,28 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
     /// <exception cref="DeltaException">The delta doesn't reproduce the pages.</exception>
     internal Execution Write(ExecutionId id, byte[] result, EffectsTraits traits)
     {
+        byte[] buffer = Buffers.Rent(partBytesMax);
+        try
+        {
+            return Write(id, result, traits, buffer.AsSpan(0, partBytesMax));
+        }
+        finally
+        {
+            Buffers.Return(buffer);
+        }
+    }
+
+    private Execution Write(ExecutionId id, byte[] result, EffectsTraits traits, Span<byte> buffer)
+    {
         PageOverlay overlay = pages.Overlay;
         ReadOnlySpan<byte> rowIds = RowIds.Records;
-        rowIds.CopyTo(_buffer.AsSpan(SqlEffects.HeaderBytes));
+        rowIds.CopyTo(buffer[SqlEffects.HeaderBytes..]);
         int start = SqlEffects.HeaderBytes + rowIds.Length;
-        bool hasParts = !_encoder.TryEncode(overlay, _buffer.AsSpan(start), out int length);
+        bool hasParts = !_encoder.TryEncode(overlay, buffer[start..], out int length);
         bool isEmpty = !hasParts && _encoder.IsEmpty;
         if (hasParts)
         {
-            length = _encoder.BeginParts(overlay, _buffer.AsSpan(start));
+            length = _encoder.BeginParts(overlay, buffer[start..]);
             int pieceBytesMax = partBytesMax - SqlEffectsPart.HeaderBytes;
             long pieces = _encoder.BytesMax(pieceBytesMax);
 
@@ -49,12 +65,12 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
         }
 
         SqlEffects.WriteHeader(
-            _buffer,
+            buffer,
             isEmpty ? PageChange.None : PageChange.Delta,
             isEmpty ? traits & EffectsTraits.RejectsEngine : traits,
             rowIds.Length
         );
-        byte[] effects = _buffer.AsSpan(0, isEmpty ? start : start + length).ToArray();
+        byte[] effects = buffer[..(isEmpty ? start : start + length)].ToArray();
         long growth = Math.Max(0, (long)overlay.PageCount - overlay.Before.PageCount) * overlay.PageSize;
         var execution = new Execution(result, SqlAnswerCodec.Abbreviate(result), effects)
         {

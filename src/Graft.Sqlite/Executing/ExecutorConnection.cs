@@ -103,14 +103,27 @@ internal sealed class ExecutorConnection : IDisposable
         }
     }
 
-    /// <summary>Frees what a large command has left behind. The page cache stays, because there is only one.</summary>
-    internal void ReleaseMemory()
+    /// <summary>Frees what a large command has left behind.</summary>
+    /// <param name="keepsPages">Whether the page cache stays even if memory is short.</param>
+    internal void ReleaseMemory(bool keepsPages)
     {
         Session.Measure.ReleaseMemory();
         if (MemoryScope.Current is { Growth: > KeptGrowthMax, MustReleaseCaches: true })
         {
             Session.Cache.Clear();
         }
+
+        if (!keepsPages && MemoryScope.Current is { MustReleaseCaches: true })
+        {
+            Session.Connection.ReleasePages();
+        }
+    }
+
+    /// <summary>Frees the cached statements and pages.</summary>
+    internal void ReleaseCaches()
+    {
+        Session.Cache.Clear();
+        Session.Connection.ReleasePages();
     }
 
     /// <summary>Closes the connection. An open transaction is rolled back, which may write to the pages.</summary>

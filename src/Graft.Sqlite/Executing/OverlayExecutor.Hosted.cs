@@ -57,6 +57,8 @@ internal sealed partial class OverlayExecutor
             return false;
         }
 
+        RecordUse();
+
         // The executor's scratch files outlive the transaction, and so aren't charged to its share.
         (TemporaryShare? share, TemporaryBudget.Current) = (TemporaryBudget.Current, null);
         try

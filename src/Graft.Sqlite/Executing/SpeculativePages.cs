@@ -23,6 +23,9 @@ internal sealed class SpeculativePages(Func<ExecutorPin> pin, ExecutionId last, 
     /// <summary>The size of the layers that are kept in memory.</summary>
     internal required long MemoryBytesMax { get; init; }
 
+    /// <inheritdoc cref="ExecutorHost.SharedPages"/>
+    internal SharedPageBudget? Shared { get; init; }
+
     /// <summary>The pages. They can be read between <see cref="Refresh"/> and <see cref="Unpin"/>.</summary>
     internal PageOverlay Overlay => _overlay ?? throw new InvalidOperationException("No version has been pinned.");
 
@@ -43,7 +46,7 @@ internal sealed class SpeculativePages(Func<ExecutorPin> pin, ExecutionId last, 
             var committed = new CommittedPages(newest.Pages);
             if (_overlay is null)
             {
-                _overlay = new PageOverlay(committed, scratch.Create, MemoryBytesMax);
+                _overlay = new PageOverlay(committed, scratch.Create, MemoryBytesMax, Shared);
             }
             else
             {

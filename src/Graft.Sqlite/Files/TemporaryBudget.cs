@@ -9,7 +9,8 @@ namespace Graft.Sqlite;
 /// </remarks>
 /// <param name="bytesMax">The limit for all queries combined. One principal's queries may use at most half.</param>
 /// <param name="space">The disk's free space; null if it is not monitored.</param>
-internal sealed class TemporaryBudget(long bytesMax, DiskSpace? space)
+/// <param name="total">Counts the files of all databases that share the limit; null if there is only one.</param>
+internal sealed class TemporaryBudget(long bytesMax, DiskSpace? space, TemporaryShare? total = null)
 {
     // Free space is checked each time usage crosses a multiple of 1 << CheckShift bytes.
     private const int CheckShift = 20;
@@ -17,7 +18,7 @@ internal sealed class TemporaryBudget(long bytesMax, DiskSpace? space)
     [ThreadStatic]
     private static TemporaryShare? _current;
 
-    private long _used;
+    private readonly TemporaryShare _total = total ?? new();
     private volatile bool _isShort;
 
     /// <summary>The share of the principal whose query is running on this thread.</summary>
@@ -40,7 +41,7 @@ internal sealed class TemporaryBudget(long bytesMax, DiskSpace? space)
     /// <returns>False if there is not enough space.</returns>
     internal bool TryTake(long bytes, TemporaryShare? share)
     {
-        long used = Interlocked.Add(ref _used, bytes);
+        long used = _total.Add(bytes);
         space?.Ledger.AddTemporary(bytes);
         long own = share?.Add(bytes) ?? 0;
         if (_isShort || used >> CheckShift != (used - bytes) >> CheckShift)
@@ -63,7 +64,7 @@ internal sealed class TemporaryBudget(long bytesMax, DiskSpace? space)
     /// <summary>Releases space that was reserved with <see cref="TryTake(long, TemporaryShare?)"/>.</summary>
     internal void Release(long bytes, TemporaryShare? share)
     {
-        Interlocked.Add(ref _used, -bytes);
+        _total.Add(-bytes);
         space?.Ledger.AddTemporary(-bytes);
         share?.Add(-bytes);
     }

@@ -33,6 +33,9 @@ internal readonly record struct MemoryShares(long Total)
     /// <summary>Each of the log entries and the leader's uncommitted pages. The rest is kept on disk.</summary>
     internal long Buffers => Part(32, mebibytesMax: 128);
 
+    /// <summary>The page cache that the named databases share.</summary>
+    internal long PageCache => Part(32, mebibytesMax: 64);
+
     /// <summary>Returns the shares of a budget. Without a budget, each share has its maximum.</summary>
     internal static MemoryShares Of(long? total) => new(total ?? long.MaxValue);
 

@@ -7,27 +7,28 @@ namespace Graft.Sqlite;
 /// the commands.
 /// </summary>
 /// <remarks>
-/// One thread writes, and any thread may read. Results over 1 KiB share a budget of 4 MiB, and the oldest are evicted
+/// One thread writes, and any thread may read. Results over 1 KiB share a budget, and the oldest are evicted
 /// first. Results are decoded only on lookup, so that applying an entry doesn't pay for it.
 /// </remarks>
-internal sealed class RecentResultCache
+/// <param name="kept">The number of entries.</param>
+internal sealed class RecentResultCache(uint kept = 2048)
 {
-    private const int Kept = 2048;
     private const int SmallBytesMax = 1024;
-    private const int LargeBudget = 4 << 20;
 
-    private readonly ulong[] _indexes = new ulong[Kept];
-    private readonly byte[]?[] _results = new byte[]?[Kept];
+    private readonly ulong[] _indexes = new ulong[kept];
+    private readonly byte[]?[] _results = new byte[]?[kept];
     private readonly Queue<(int Slot, byte[] Result)> _large = new();
     private long _largeBytes;
 
+    private long LargeBudget => 2L * SmallBytesMax * kept;
+
     internal void Record(LogIndex index, byte[]? result)
     {
-        int slot = (int)(index.Value % Kept);
+        int slot = (int)(index.Value % kept);
         Volatile.Write(ref _indexes[slot], 0);
         Volatile.Write(ref _results[slot], result?.Length <= LargeBudget ? result : null);
         Volatile.Write(ref _indexes[slot], index.Value);
-        if (result is { Length: > SmallBytesMax and <= LargeBudget })
+        if (result is { Length: > SmallBytesMax } && result.Length <= LargeBudget)
         {
             _large.Enqueue((slot, result));
             _largeBytes += result.Length;
@@ -47,7 +48,7 @@ internal sealed class RecentResultCache
     /// </summary>
     internal SqlFailure? FindFailure(LogIndex index)
     {
-        int slot = (int)(index.Value % Kept);
+        int slot = (int)(index.Value % kept);
         ulong before = Volatile.Read(ref _indexes[slot]);
         byte[]? result = Volatile.Read(ref _results[slot]);
         bool isOfEntry = before == index.Value && Volatile.Read(ref _indexes[slot]) == before;

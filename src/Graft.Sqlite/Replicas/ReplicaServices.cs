@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Pages;
 using Graft.Storage;
 
 namespace Graft.Sqlite;
@@ -6,6 +7,8 @@ namespace Graft.Sqlite;
 /// <summary>The parts of a state machine that both replication modes use, and that outlive a change of mode.</summary>
 internal sealed class ReplicaServices
 {
+    private const uint NamedRecentResults = 256;
+
     private readonly Func<IReplica?> _current;
     private volatile Generations? _files;
     private volatile DiskSpace? _space;
@@ -25,8 +28,11 @@ internal sealed class ReplicaServices
 #pragma warning disable RS0030 // The only fallback to the system clock, used to time queries.
         Time = options.Time ?? TimeProvider.System;
 #pragma warning restore RS0030
-        Queries = new QueryService(() => ForClient(_readers), Accounts, Suspect, NewAnswer, Time, options.Inline);
-        Memory = options.Memory ?? (options.MemoryBytes is { } bytes ? new SqliteMemory(new(bytes)) : null);
+        Queries = new QueryService(() => ForClient(_readers), Accounts, Suspect, NewAnswer, Time, options.Inline)
+        {
+            RecentResults = options.IsNamed ? new(NamedRecentResults) : new(),
+        };
+        Budgets = options.Budgets ?? options.CreateBudgets();
         var library = SqliteLibrary.Load(options.Library);
         library = Memory is null ? library : MeteredLibraries.For(library);
         string? enginesDirectory = options is { Disk: null, Inline: false }
@@ -39,7 +45,7 @@ internal sealed class ReplicaServices
                 followsForeignKeys: options.ExplicitForeignKeys is null
             )
         );
-        Writer = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true);
+        Writer = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true, isOnDemand: options.IsNamed);
         Transactions = new TransactionManager(
             () => ForClient(current()?.TransactionSource),
             Writer,
@@ -47,7 +53,7 @@ internal sealed class ReplicaServices
             NewAnswer,
             Time,
             options.Inline,
-            Memory
+            Budgets
         )
         {
             Failed = Suspect,
@@ -67,7 +73,12 @@ internal sealed class ReplicaServices
     internal TimeProvider Time { get; }
 
     /// <summary>SQLite's share of the node's memory budget; null if the node has no budget.</summary>
-    internal SqliteMemory? Memory { get; }
+    internal SqliteMemory? Memory => Budgets.Memory;
+
+    internal NodeBudgets Budgets { get; }
+
+    /// <inheritdoc cref="ExecutorHost.SharedPages"/>
+    internal SharedPageBudget? SharedPages => Options.IsNamed ? Budgets.Pages : null;
 
     /// <summary>The writer thread, which serializes changes to the state with the start of transactions.</summary>
     internal SqliteWorker Writer { get; }
@@ -145,7 +156,7 @@ internal sealed class ReplicaServices
             _space = new DiskSpace(simulated, Time, DiskAccount);
         }
 
-        _temporary = new TemporaryBudget(Options.TemporaryBytesMax, _space);
+        _temporary = new TemporaryBudget(Options.TemporaryBytesMax, _space, Budgets.TemporaryFiles);
         var files = new Generations(Options.Disk ?? new FileDisk(directory), directory) { OnDiskFull = OnDiskFull };
         if (Options.TracksRebuild)
         {
@@ -175,7 +186,11 @@ internal sealed class ReplicaServices
     }
 
     internal ReaderPool NewReaderPool(Func<Reader> open) =>
-        new(open, Options.ReadersMax, Time, watches: !Options.Inline) { Memory = Memory };
+        new(open, Options.ReadersMax, Time, watches: !Options.Inline)
+        {
+            Memory = Memory,
+            ClosesIdleReaders = Options is { IsNamed: true, Inline: false },
+        };
 
     /// <summary>
     /// Moves queries to another generation of the database. Queries can start on any thread, and wait until the new

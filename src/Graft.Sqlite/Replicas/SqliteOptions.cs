@@ -120,6 +120,9 @@ public sealed record SqliteOptions
     /// <summary>Whether a node hosts this database as a named one. False in a replay.</summary>
     internal bool IsNamed { get; init; }
 
+    /// <summary>The limits that this database shares with the node's others; null if it is the only one.</summary>
+    internal NodeBudgets? Budgets { get; init; }
+
     /// <summary>Observes the writes of a replay; null on a node.</summary>
     internal IWriterObserver? Observer { get; init; }
 
@@ -143,4 +146,7 @@ public sealed record SqliteOptions
 
     /// <summary>Whether statement statistics are recorded even in a simulation, for tests that count work.</summary>
     internal bool CountsStatements { get; init; }
+
+    internal NodeBudgets CreateBudgets() =>
+        new(Memory ?? (MemoryBytes is { } bytes ? new SqliteMemory(new(bytes)) : null));
 }

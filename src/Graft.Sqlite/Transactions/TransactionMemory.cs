@@ -5,11 +5,12 @@ namespace Graft.Sqlite;
 /// may use at most three quarters of the budget. Thread-safe.
 /// </summary>
 /// <param name="bytesMax">The total budget.</param>
-internal sealed class TransactionMemory(long bytesMax)
+/// <param name="total">Counts the memory of all databases that share the budget; null if there is only one.</param>
+internal sealed class TransactionMemory(long bytesMax, TemporaryShare? total = null)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<(string User, string Address), long> _byAsker = [];
-    private long _all;
+    private readonly TemporaryShare _total = total ?? new();
 
     /// <summary>Adjusts a transaction's memory usage.</summary>
     /// <param name="bytes">The number of bytes added; negative to release them.</param>
@@ -19,7 +20,7 @@ internal sealed class TransactionMemory(long bytesMax)
     {
         lock (_gate)
         {
-            _all += bytes;
+            long all = _total.Add(bytes);
             long own = 0;
             if (asker is { } principal)
             {
@@ -31,7 +32,7 @@ internal sealed class TransactionMemory(long bytesMax)
                 }
             }
 
-            return _all > bytesMax ? "this node's memory limit for open transactions has been reached; retry later"
+            return all > bytesMax ? "this node's memory limit for open transactions has been reached; retry later"
                 : own > bytesMax - (bytesMax / 4)
                     ? "your open transactions have reached this node's per-user memory limit; commit some of them first"
                 : null;

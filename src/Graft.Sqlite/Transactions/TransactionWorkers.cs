@@ -42,7 +42,7 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
             WorkerSlot? free = _workers.MinBy(static worker => worker.Jobs);
             if (free is null || (free.Jobs > 0 && _workers.Count < WorkersMax))
             {
-                free = new WorkerSlot(new SqliteWorker("SQLite transactions", inline));
+                free = new WorkerSlot(new SqliteWorker("SQLite transactions", inline, isOnDemand: true));
                 _workers.Add(free);
             }
 
