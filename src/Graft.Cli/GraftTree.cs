@@ -26,6 +26,7 @@ internal static class GraftTree
         ["configuration"] = ConfigurationVerb.Build,
         ["leader"] = LeaderVerb.Build,
         ["events"] = EventsVerb.Build,
+        ["database"] = DatabaseVerb.Build,
         ["user"] = UserVerb.Build,
         ["token"] = TokenVerb.Build,
         ["webhook"] = WebhookVerb.Build,

@@ -20,6 +20,12 @@ public sealed record ClientOptions
     /// <summary>Gets the group to call. Only needed if the nodes host several groups.</summary>
     public GroupId Group { get; init; } = new(1);
 
+    /// <summary>
+    /// Gets the name of the database to call, or null for the default one. The client resolves the name once. After the
+    /// database is dropped, calls fail with <see cref="RejectReason.NoSuchGroup"/>, even if the name is reused.
+    /// </summary>
+    public string? Database { get; init; }
+
     /// <summary>Gets the credential to authenticate with, or null for none.</summary>
     public Credential? Credential { get; init; }
 
@@ -69,6 +75,9 @@ public sealed record ClientOptions
     /// </summary>
     public bool SettlesCancelledWrites { get; init; }
 
+    /// <summary>The name that the first handshake must resolve, or null if the group's ID is known.</summary>
+    internal string? GroupName => GroupNames.IsDefault(Database) ? null : Database;
+
     /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     internal void Validate()
     {
@@ -83,6 +92,8 @@ public sealed record ClientOptions
             nameof(AttemptTimeout),
             "positive and at most one day"
         );
+        Check(GroupName is null || GroupNames.IsValid(GroupName), nameof(Database), GroupNames.Syntax);
+        Check(Database is null || Group.Value == 1, nameof(Database), "null if Group is set");
         Check(OutagePatience >= TimeSpan.Zero, nameof(OutagePatience), "zero or greater");
         Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "at least one second");
         Check(

@@ -77,7 +77,7 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
                 _session.Id == 0
                     ? new RejectedException(
                         RejectReason.NoLeader,
-                        $"Timed out opening a session with group {options.Group}. {_lastOpenError ?? leader.Why}"
+                        $"Timed out opening a session with {nodes.Group}. {_lastOpenError ?? leader.Why}"
                     )
                     {
                         LastError = _lastOpenError ?? leader.Why,
@@ -125,7 +125,7 @@ internal sealed class ClientSession(ClientOptions options, TimeProvider time, No
             var call = new WriteCall(WriteForm.CloseSession, new WriteOptions { Session = id }, default);
             await WriteAttempt.OfAsync(
                 line.Name,
-                line.CallAsync(CallMethod.Write, options.Group, call.Encode(), CloseTimeout, CancellationToken.None)
+                line.CallAsync(CallMethod.Write, call.Encode(), CloseTimeout, CancellationToken.None)
             );
         }
     }

@@ -61,6 +61,12 @@ public sealed class GraftClient : IAsyncDisposable
     /// <summary>Gets the ID of the cluster. Zero until a node has responded, unless the options specify one.</summary>
     public ClusterId Cluster => _nodes.Cluster;
 
+    /// <summary>Gets the ID of the group. For a named database, it is zero until a node has responded.</summary>
+    public GroupId Group => _nodes.Group.Id;
+
+    /// <inheritdoc cref="GroupBinding.IsDropped"/>
+    internal bool IsDropped => _nodes.Group.IsDropped;
+
     /// <inheritdoc cref="Nodes.IsReplaced"/>
     internal bool IsReplaced => _nodes.IsReplaced;
 
@@ -194,7 +200,7 @@ public sealed class GraftClient : IAsyncDisposable
         catch (RejectedException fenced) when (fenced.Reason == RejectReason.Fenced || Planted.UnansweredMeansNever)
         {
             ReleaseResolved(name);
-            if (WriteOrigin.Of(Cluster, _options.Group).IsForeignSingle(write.Session))
+            if (WriteOrigin.Of(Cluster, Group).IsForeignSingle(write.Session))
             {
                 throw UnknownOutcomeException.OfOtherOrigin(write);
             }
@@ -295,7 +301,7 @@ public sealed class GraftClient : IAsyncDisposable
 
         throw new ReadFailedException(
             RejectReason.TimedOut,
-            $"Timed out waiting for a node to describe group {_options.Group}. {_leader.Why}"
+            $"Timed out waiting for a node to describe {_nodes.Group}. {_leader.Why}"
         )
         {
             LastError = _leader.Why,
@@ -549,7 +555,8 @@ public sealed class GraftClient : IAsyncDisposable
             cancellation
         );
 
-    private ValueTask<WriteResult> SendOnceAsync(
+    /// <summary>Sends a call to the leader, and doesn't repeat it once it may have taken effect.</summary>
+    internal ValueTask<WriteResult> SendOnceAsync(
         ushort method,
         byte[] body,
         TimeSpan timeout,

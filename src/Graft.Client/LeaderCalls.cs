@@ -55,7 +55,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         int redirects = 0;
         while (!deadline.IsOver && !nodes.IsDisposed)
         {
-            LeaderRoute? route = await FindAsync(deadline, cancellation);
+            LeaderRoute? route = await FindAsync(fate, name, deadline, cancellation);
             if (route is null)
             {
                 ThrowIfForeign(fate);
@@ -78,13 +78,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
             TimeSpan sentAt = deadline.Elapsed;
             WriteAttempt attempt = await WriteAttempt.OfAsync(
                 line.Name,
-                line.CallAsync(
-                    method,
-                    options.Group,
-                    body(route.IsDirect),
-                    deadline.AttemptTimeout(attemptTimeout),
-                    cancellation
-                )
+                line.CallAsync(method, body(route.IsDirect), deadline.AttemptTimeout(attemptTimeout), cancellation)
             );
             if (attempt.Result is { } result)
             {
@@ -94,6 +88,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
 
             if (fate.Judge(attempt, name) is { } end)
             {
+                nodes.Group.RecordRejection(attempt.Reason);
                 throw end;
             }
 
@@ -119,18 +114,22 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
             await deadline.PauseAsync(attempt.RetryAfter > delay ? attempt.RetryAfter : delay, cancellation);
         }
 
-        throw fate.GiveUp(options.Group, name);
+        throw fate.GiveUp(nodes.Group.Id, name);
     }
 
     /// <summary>
     /// Queries the nodes one at a time until one of them names a leader that this client can try directly.
     /// </summary>
     /// <returns>Null if the deadline passed first.</returns>
+    /// <exception cref="RejectedException">The named database doesn't exist.</exception>
     internal async ValueTask<Discovery?> DiscoverAsync(Deadline deadline, CancellationToken cancellation)
     {
         try
         {
-            return await _discovering.Current.JoinAsync(DiscoverOnceAsync).WaitAsync(deadline.Left, time, cancellation);
+            Discovery found = await _discovering
+                .Current.JoinAsync(DiscoverOnceAsync)
+                .WaitAsync(deadline.Left, time, cancellation);
+            return found.NotFound is { } text ? throw new RejectedException(RejectReason.NoSuchGroup, text) : found;
         }
         catch (TimeoutException)
         {
@@ -155,10 +154,25 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         }
     }
 
-    private async ValueTask<LeaderRoute?> FindAsync(Deadline deadline, CancellationToken cancellation) =>
-        nodes.Leader is { } leader
-            ? new LeaderRoute(leader, IsDirect: true)
-            : (await DiscoverAsync(deadline, cancellation))?.Route;
+    private async ValueTask<LeaderRoute?> FindAsync(
+        WriteFate fate,
+        WriteId name,
+        Deadline deadline,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            return nodes.Leader is { } leader
+                ? new LeaderRoute(leader, IsDirect: true)
+                : (await DiscoverAsync(deadline, cancellation))?.Route;
+        }
+        catch (RejectedException dropped)
+        {
+            // An earlier attempt may have been applied before the drop.
+            throw fate.Judge(WriteAttempt.Refused(dropped), name)!;
+        }
+    }
 
     private async Task<Discovery> DiscoverOnceAsync()
     {
@@ -170,7 +184,12 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         List<string> errors = [];
         foreach (NodeChannel line in nodes.Candidates())
         {
-            (GroupInfo? response, string error) = await DescribeAsync(line);
+            (GroupInfo? response, RejectReason reason, string error) = await DescribeAsync(line);
+            if (nodes.Group.RecordRejection(reason))
+            {
+                return new Discovery(null, null) { NotFound = error };
+            }
+
             if (response is not { } info)
             {
                 errors.Add(error);
@@ -224,16 +243,10 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
 
     private async ValueTask<(RejectReason Lack, string Why)> QueryReasonAsync(NodeChannel line)
     {
-        string unknown = $"{line.Name} has no known leader for group {options.Group}.";
+        string unknown = $"{line.Name} has no known leader for {nodes.Group}.";
         try
         {
-            CallReply reply = await line.CallAsync(
-                CallMethod.Ready,
-                options.Group,
-                default,
-                DescribeTimeout,
-                CancellationToken.None
-            );
+            CallReply reply = await line.CallAsync(CallMethod.Ready, default, DescribeTimeout, CancellationToken.None);
             return
                 reply.Status == ReplyStatus.NotRead && FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
                 ? (failure.Reason, $"{unknown} {failure.Text}")
@@ -245,33 +258,36 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         }
     }
 
-    private async ValueTask<(GroupInfo? Info, string Why)> DescribeAsync(NodeChannel line)
+    private async ValueTask<(GroupInfo? Info, RejectReason Reason, string Why)> DescribeAsync(NodeChannel line)
     {
         string error;
+        RejectReason reason;
         try
         {
             CallReply reply = await line.CallAsync(
                 CallMethod.Describe,
-                options.Group,
                 default,
                 DescribeTimeout,
                 CancellationToken.None
             );
             if (reply.Status == ReplyStatus.Done && GroupInfo.TryRead(reply.Body.Span) is { } info)
             {
-                return (info, "");
+                return (info, RejectReason.None, "");
             }
 
             error = FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
                 ? $"{line.Name}: {failure.Text}"
-                : $"{line.Name} failed to describe group {options.Group} (status {reply.Status:x}).";
+                : $"{line.Name} failed to describe {nodes.Group} (status {reply.Status:x}).";
+            reason = failure.Reason;
         }
         catch (CallException failure)
         {
-            error = failure.Message;
+            (reason, error) = line.Refusal is (HelloRefusal.NoSuchGroup, var text)
+                ? (RejectReason.NoSuchGroup, text)
+                : (RejectReason.None, failure.Message);
         }
 
         nodes.RecordFailure(line);
-        return (null, error);
+        return (null, reason, error);
     }
 }

@@ -146,20 +146,27 @@ internal sealed class NodeChannel : IAsyncDisposable
 
     internal ValueTask<CallReply> CallAsync(
         ushort method,
-        GroupId group,
         ReadOnlyMemory<byte> body,
         TimeSpan timeout,
         CancellationToken cancellation
-    ) => _lines.Current.CallAsync(method, group, body, timeout, hops: 0, cancellation);
+    ) => _lines.Current.CallAsync(method, _nodes.Group.Id, body, timeout, hops: 0, cancellation);
 
     /// <inheritdoc cref="CallConnection.CallWithExtensionAsync"/>
     internal ValueTask<CallReply> ReadAsync(
-        GroupId group,
         ReadOnlyMemory<byte> body,
         TimeSpan timeout,
         TimeSpan extension,
         CancellationToken cancellation
-    ) => _lines.Current.CallWithExtensionAsync(CallMethod.Read, group, body, timeout, extension, hops: 0, cancellation);
+    ) =>
+        _lines.Current.CallWithExtensionAsync(
+            CallMethod.Read,
+            _nodes.Group.Id,
+            body,
+            timeout,
+            extension,
+            hops: 0,
+            cancellation
+        );
 
     public ValueTask DisposeAsync() => _lines.ForBothAsync(static line => line.DisposeAsync());
 
@@ -178,28 +185,31 @@ internal sealed class NodeChannel : IAsyncDisposable
         try
         {
             CallConnection connection = await CallConnection.OpenAsync(
-                new CallConnectionOptions
-                {
-                    Cluster = _nodes.Cluster,
-                    Expected = Node,
-                    Credential = _nodes.Credential,
-                },
+                _nodes.Group.Select(
+                    new CallConnectionOptions
+                    {
+                        Cluster = _nodes.Cluster,
+                        Expected = Node,
+                        Credential = _nodes.Credential,
+                    }
+                ),
                 _nodes.Network,
                 Address,
                 _time,
                 CancellationToken.None
             );
+            NodeId? expected;
             lock (_gate)
             {
-                _node = connection.Server.Node;
+                (expected, _node) = (_node, connection.Server.Node);
             }
 
             if (_nodes.OnConnected(this, connection.Server) is { } foreign)
             {
                 lock (_gate)
                 {
-                    // Only a seed gets here. It must accept a node of our own cluster later.
-                    _node = null;
+                    // A seed must accept a node of our own cluster later.
+                    _node = expected;
                 }
 
                 await connection.DisposeAsync();
@@ -227,6 +237,13 @@ internal sealed class NodeChannel : IAsyncDisposable
         lock (_gate)
         {
             _refusal = (failure as HelloRefusedException)?.Refusal.Code;
+            if (_refusal == HelloRefusal.NoSuchGroup)
+            {
+                // The node works, and the database may exist by the next call.
+                (_pause, _lastError) = (TimeSpan.Zero, failure);
+                return;
+            }
+
             BackOff backOff = _refusal == RefusalCode.Unauthorized ? _loginBackOff : _backOff;
             (_failedAt, _pause, _lastError) = (_time.GetTimestamp(), _nodes.NextDelay(backOff), failure);
             if (_alternativeAddress is { } other)

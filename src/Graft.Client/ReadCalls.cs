@@ -225,7 +225,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         }
 
         timeout = timeout < left ? timeout : left;
-        return line.ReadAsync(options.Group, body, timeout, extension: left - timeout, cancellation);
+        return line.ReadAsync(body, timeout, extension: left - timeout, cancellation);
     }
 
     private bool TryAccept(NodeChannel line, CallReply reply, out QueryResult result)
@@ -240,7 +240,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         return true;
     }
 
-    private static Func<NodeChannel, CallReply, bool> EndsRead(NodeId? only) =>
+    private Func<NodeChannel, CallReply, bool> EndsRead(NodeId? only) =>
         (line, reply) =>
             (only is null || line.Node == only)
             && (
@@ -286,7 +286,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         };
     }
 
-    private static GraftException ToException(NodeChannel line, CallReply reply)
+    private GraftException ToException(NodeChannel line, CallReply reply)
     {
         if (reply.Status == ReplyStatus.QueryFailed)
         {
@@ -317,6 +317,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                 text
             ),
             RejectReason.Overloaded => new OverloadedException(text, reply.RetryAfter),
+            _ when nodes.Group.RecordRejection(failure.Reason) => new RejectedException(failure.Reason, text),
             _ => new ReadFailedException(failure.Reason, text),
         };
     }

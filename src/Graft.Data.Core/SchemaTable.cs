@@ -113,7 +113,7 @@ internal static class SchemaTable
             return;
         }
 
-        row[SchemaTableOptionalColumn.BaseCatalogName] = connection.Database;
+        row[SchemaTableOptionalColumn.BaseCatalogName] = "main";
         row[SchemaTableColumn.BaseTableName] = column.Table;
         row[SchemaTableColumn.AllowDBNull] = true;
         row[SchemaTableColumn.IsKey] = false;

@@ -1,5 +1,6 @@
 using System.Data.Common;
 using System.Text;
+using Graft.Client;
 using Graft.Data;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -7,8 +8,7 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace Graft.EntityFrameworkCore;
 
 /// <summary>
-/// Creates and deletes the database. A cluster's single database always exists, so this means creating and dropping its
-/// tables.
+/// Creates and deletes the database. The default database always exists, so only its tables are created and dropped.
 /// </summary>
 internal sealed class GraftDatabaseCreator(
     RelationalDatabaseCreatorDependencies dependencies,
@@ -39,10 +39,15 @@ internal sealed class GraftDatabaseCreator(
         );
 
     /// <summary>
-    /// Checks that the cluster responds. Health checks call this, so a failure is not logged as a command error.
+    /// Checks that the database responds. Health checks call this, so a failure is not logged as a command error.
     /// </summary>
     public override bool Exists()
     {
+        if (FindNamed() is { } named)
+        {
+            return SyncOverAsync.Wait(() => named.ExistsAsync(CancellationToken.None));
+        }
+
         Dependencies.Connection.Open(errorsExpected: true);
         try
         {
@@ -60,6 +65,11 @@ internal sealed class GraftDatabaseCreator(
     public override async Task<bool> ExistsAsync(CancellationToken cancellationToken = default)
     {
         CallerContext.Leave();
+        if (FindNamed() is { } named)
+        {
+            return await named.ExistsAsync(cancellationToken);
+        }
+
         await Dependencies.Connection.OpenAsync(cancellationToken, errorsExpected: true);
         try
         {
@@ -73,7 +83,12 @@ internal sealed class GraftDatabaseCreator(
         }
     }
 
-    public override void Create() { }
+    /// <summary>Creates a named database. Accepts a concurrent creation, because no lock is held yet.</summary>
+    public override void Create() => SyncOverAsync.Wait(() => CreateAsync(CancellationToken.None));
+
+    /// <inheritdoc cref="Create"/>
+    public override Task CreateAsync(CancellationToken cancellationToken = default) =>
+        FindNamed()?.CreateAsync(cancellationToken) ?? Task.CompletedTask;
 
     public override bool HasTables() => (long)commands.Build(CountTables).ExecuteScalar(Parameters)! != 0;
 
@@ -117,9 +132,14 @@ internal sealed class GraftDatabaseCreator(
         }
     }
 
-    /// <summary>Drops all tables. Returns false if there were none.</summary>
+    /// <summary>Drops a named database, or all tables of the default one. Returns false if there were none.</summary>
     public override bool EnsureDeleted()
     {
+        if (FindNamed() is { } named)
+        {
+            return Drop(named);
+        }
+
         bool hadTables = HasTables();
         Delete();
         return hadTables;
@@ -129,6 +149,11 @@ internal sealed class GraftDatabaseCreator(
     public override async Task<bool> EnsureDeletedAsync(CancellationToken cancellationToken = default)
     {
         CallerContext.Leave();
+        if (FindNamed() is { } named)
+        {
+            return await DropAsync(named, cancellationToken);
+        }
+
         bool hadTables = await HasTablesAsync(cancellationToken);
         await DeleteAsync(cancellationToken);
         return hadTables;
@@ -136,6 +161,12 @@ internal sealed class GraftDatabaseCreator(
 
     public override void Delete()
     {
+        if (FindNamed() is { } named)
+        {
+            Drop(named);
+            return;
+        }
+
         var drops = new StringBuilder();
         using (RelationalDataReader found = commands.Build(ListTables).ExecuteReader(Parameters))
         {
@@ -167,6 +198,12 @@ internal sealed class GraftDatabaseCreator(
     public override async Task DeleteAsync(CancellationToken cancellationToken = default)
     {
         CallerContext.Leave();
+        if (FindNamed() is { } named)
+        {
+            await DropAsync(named, cancellationToken);
+            return;
+        }
+
         var drops = new StringBuilder();
         await using (
             RelationalDataReader found = await commands
@@ -202,6 +239,30 @@ internal sealed class GraftDatabaseCreator(
     // Match the message, because SQLite has no specific result code for a table that already exists.
     private static bool IsAlreadyExists(GraftSqlException exception) =>
         exception.Message.Contains("already exists", StringComparison.Ordinal);
+
+    private NamedDatabase? FindNamed()
+    {
+        // A profiler may have wrapped the connection.
+        DbConnection connection = Dependencies.Connection.DbConnection;
+        using GraftConnection? copy = connection is GraftConnection ? null : new(connection.ConnectionString);
+        return (copy ?? (GraftConnection)connection).FindNamedDatabase(Dependencies.Connection.CommandTimeout);
+    }
+
+    private bool Drop(NamedDatabase named)
+    {
+        bool existed = SyncOverAsync.Wait(() => named.DropAsync(CancellationToken.None));
+
+        // A connection that the application keeps open would stay bound to the dropped database.
+        Dependencies.Connection.DbConnection.Close();
+        return existed;
+    }
+
+    private async Task<bool> DropAsync(NamedDatabase named, CancellationToken cancellationToken)
+    {
+        bool existed = await named.DropAsync(cancellationToken);
+        await Dependencies.Connection.DbConnection.CloseAsync();
+        return existed;
+    }
 
     private void AppendDrop(StringBuilder drops, DbDataReader table) =>
         drops

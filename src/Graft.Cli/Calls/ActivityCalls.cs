@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.Json;
 
 namespace Graft.Cli;
@@ -37,38 +36,10 @@ internal static class ActivityCalls
         CancellationToken cancellation
     )
     {
-        using var http = new NodeHttp(run, [.. run.Seeds.Addresses.OrderBy(seed => run.Lines.Find(seed) is null)]);
-        using var deadline = new CancellationTokenSource(run.Timeout, run.Terminal.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, deadline.Token);
-        Outcome outcome = method == HttpMethod.Get ? Outcome.None : Outcome.Unknown;
-        try
-        {
-            using HttpResponseMessage response = await http.SendAsync(
-                method,
-                path,
-                content: null,
-                either.Token,
-                takesConflict: true
-            );
-            string text = await response.Content.ReadAsStringAsync(either.Token);
-            if (response.StatusCode == HttpStatusCode.Conflict)
-            {
-                throw new FailureException(
-                    new Failure(FailureCode.Refused, text.Trim()) { Hints = [$"graft status{run.Seeds.CommandSuffix}"] }
-                );
-            }
-
-            using JsonDocument document = NodeHttp.Parse(text, outcome);
-            return document.RootElement.Clone();
-        }
-        catch (Exception late)
-            when (late is OperationCanceledException or FailureException && deadline.IsCancellationRequested)
-        {
-            throw new FailureException(http.Broken(new TimeoutException("the node didn't respond in time"), outcome));
-        }
-        catch (Exception broken) when (broken is HttpRequestException or IOException)
-        {
-            throw new FailureException(http.Broken(broken, outcome));
-        }
+        using var http = new NodeHttp(
+            run.ForSpecifiedDatabase(),
+            [.. run.Seeds.Addresses.OrderBy(seed => run.Lines.Find(seed) is null)]
+        );
+        return await new JsonCall(run, run.Timeout, "graft status").SendAsync(http, method, path, null, cancellation);
     }
 }

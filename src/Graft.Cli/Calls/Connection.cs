@@ -25,7 +25,8 @@ internal sealed class Connection : IAsyncDisposable
         var options = new ClientOptions
         {
             Seeds = run.Seeds.Addresses,
-            Group = group ?? GraftNode.DefaultGroup,
+            Group = group ?? run.Selection.Id ?? GraftNode.DefaultGroup,
+            Database = group is null ? run.Selection.CheckedName : null,
             DefaultTimeout = run.Timeout,
             OutagePatience = run.OutageTimeout,
             BackOffMax = BackOffMax,

@@ -43,7 +43,7 @@ internal sealed class HttpLogin(Invocation run, IReadOnlyList<NodeAddress> nodes
             : "user";
         string challengePath = $"api/v1/login/challenge?{kind}={Uri.EscapeDataString(credential.Name)}";
         using HttpResponseMessage response = await http.GetAsync(
-            new Uri(challengePath, UriKind.Relative),
+            new Uri(run.Selection.Apply(challengePath), UriKind.Relative),
             cancellation
         );
         if (response.IsSuccessStatusCode)

@@ -68,7 +68,7 @@ internal sealed record LeaderlessQuery(ClusterId Cluster, LeaderlessView View)
             CallConnection connection = await run.Lines.OpenAsync(run, node, QueryTimeout, cancellation);
             CallReply reply = await connection.CallAsync(
                 CallMethod.Describe,
-                GraftNode.DefaultGroup,
+                connection.Server.Group ?? GraftNode.DefaultGroup,
                 default,
                 QueryTimeout,
                 cancellation

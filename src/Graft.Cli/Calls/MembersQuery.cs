@@ -26,7 +26,7 @@ internal sealed record MembersQuery(ClusterId Cluster, MembersView View)
             CallConnection connection = await run.Lines.OpenAsync(run, run.Seeds.First, QueryTimeout, cancellation);
             CallReply reply = await connection.CallAsync(
                 CallMethod.ListMembers,
-                GraftNode.DefaultGroup,
+                connection.Server.Group ?? GraftNode.DefaultGroup,
                 default,
                 QueryTimeout,
                 cancellation

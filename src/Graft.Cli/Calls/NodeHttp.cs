@@ -88,6 +88,7 @@ internal sealed class NodeHttp : IDisposable
         bool takesConflict = false
     )
     {
+        path = _run.Selection.Apply(path);
         Outcome outcome = method == HttpMethod.Get ? Outcome.None : Outcome.Unknown;
         try
         {
@@ -166,9 +167,15 @@ internal sealed class NodeHttp : IDisposable
         };
 
     /// <summary>Returns the log index in the header <c>X-Graft-Index</c>, or null if there is none.</summary>
+    /// <remarks>A named database returns <c>GROUP.INDEX</c>.</remarks>
     internal static ulong? IndexOf(HttpResponseMessage response) =>
         response.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
-        && ulong.TryParse(values.First(), NumberStyles.None, CultureInfo.InvariantCulture, out ulong index)
+        && ulong.TryParse(
+            values.First().Split('.')[^1],
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out ulong index
+        )
             ? index
             : null;
 
@@ -201,6 +208,8 @@ internal sealed class NodeHttp : IDisposable
                 FailureCode.Auth,
             HttpStatusCode.ServiceUnavailable => FailureCode.NoQuorum,
             HttpStatusCode.RequestEntityTooLarge => FailureCode.Refused,
+            HttpStatusCode.NotFound or HttpStatusCode.Gone when FindField(body, "code") == "NAMESPACE_NOT_FOUND" =>
+                FailureCode.Refused,
             HttpStatusCode.NotFound => FailureCode.Incompatible,
             _ => FailureCode.Error,
         };
@@ -241,20 +250,20 @@ internal sealed class NodeHttp : IDisposable
     // The body is either a plain message or a JSON document that contains one.
     private static string Sentence(string body, HttpStatusCode status)
     {
-        string text = body.Trim();
-        if (text.StartsWith('{'))
-        {
-            try
-            {
-                using JsonDocument document = JsonDocument.Parse(text);
-                text = document.RootElement.TryGetProperty("error", out JsonElement error) ? error.ToString() : text;
-            }
-            catch (JsonException)
-            {
-                // Show the text as it is.
-            }
-        }
-
+        string text = FindField(body, "error") ?? body.Trim();
         return text.Length > 0 ? text.TrimEnd('.') : $"HTTP {(int)status}";
+    }
+
+    private static string? FindField(string body, string name)
+    {
+        try
+        {
+            using JsonDocument? document = body.TrimStart().StartsWith('{') ? JsonDocument.Parse(body) : null;
+            return document?.RootElement.TryGetProperty(name, out JsonElement field) == true ? field.ToString() : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
     }
 }

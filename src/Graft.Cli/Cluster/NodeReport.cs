@@ -33,13 +33,19 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
             CallConnection connection = await run.Lines.OpenAsync(run, node, timeout, cancellation);
             if (isMeasured)
             {
-                await connection.CallAsync(CallMethod.Vitals, GraftNode.DefaultGroup, default, timeout, cancellation);
+                await connection.CallAsync(
+                    CallMethod.Vitals,
+                    connection.Server.Group ?? GraftNode.DefaultGroup,
+                    default,
+                    timeout,
+                    cancellation
+                );
             }
 
             long began = run.Terminal.Time.GetTimestamp();
             CallReply reply = await connection.CallAsync(
                 CallMethod.Vitals,
-                GraftNode.DefaultGroup,
+                connection.Server.Group ?? GraftNode.DefaultGroup,
                 default,
                 timeout,
                 cancellation
@@ -93,7 +99,7 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
         byte[] request = new ReadCall(ReadConsistency.AtLeast(LogIndex.Zero), null).Encode();
         CallReply reply = await connection.CallAsync(
             CallMethod.Read,
-            GraftNode.DefaultGroup,
+            connection.Server.Group ?? GraftNode.DefaultGroup,
             request,
             timeout,
             cancellation

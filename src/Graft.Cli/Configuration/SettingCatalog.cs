@@ -24,6 +24,12 @@ internal static class SettingCatalog
         Default = SeedList.Default,
     };
 
+    internal static readonly Setting Database = new("database", "GRAFT_DATABASE", "--database", "The database to use")
+    {
+        IsOfCluster = true,
+        Default = "default",
+    };
+
     internal static readonly Setting Output = new(
         "output",
         "GRAFT_OUTPUT",
@@ -506,6 +512,7 @@ internal static class SettingCatalog
     internal static readonly Setting[] All =
     [
         Cluster,
+        Database,
         Output,
         Timeout,
         NoInput,

@@ -25,6 +25,15 @@ internal sealed class Globals
             Recursive = true,
         };
 
+    internal Option<string?> Database { get; } =
+        new("--database")
+        {
+            Description =
+                "The database to use (or GRAFT_DATABASE). Under graft run, one of the application's databases",
+            HelpName = "name",
+            Recursive = true,
+        };
+
     internal Option<string?> Output { get; } =
         Choice(
             "--output",
@@ -113,7 +122,22 @@ internal sealed class Globals
     internal LoginOptions Login { get; } = new();
 
     internal IEnumerable<Option> All =>
-        [Cluster, Output, Json, Csv, Columns, NoHeader, Quiet, NoInput, Colour, Timeout, Context, Config, .. Login.All];
+        [
+            Cluster,
+            Database,
+            Output,
+            Json,
+            Csv,
+            Columns,
+            NoHeader,
+            Quiet,
+            NoInput,
+            Colour,
+            Timeout,
+            Context,
+            Config,
+            .. Login.All,
+        ];
 
     /// <summary>Returns the terminal with the input and color flags applied.</summary>
     internal Terminal Fit(ParseResult typed, Terminal terminal) =>

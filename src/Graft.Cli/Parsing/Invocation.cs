@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.CommandLine;
 using System.Net.Http.Headers;
+using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
 
@@ -42,6 +43,7 @@ internal sealed class Invocation
         );
         Shape = new TableFormat(Format, HasHeader, [.. columns], terminal.Screen);
         Seeds = SeedList.Choose(typed.GetValue(globals.Cluster) ?? [], terminal);
+        Selection = DatabaseChoice.Of(typed, DatabaseFlag, terminal.Variable(SettingCatalog.Database.Variable));
         string? timeout = typed.GetValue(globals.Timeout);
         Timeout =
             timeout is not null ? ReadDuration(timeout, "--timeout")
@@ -93,7 +95,19 @@ internal sealed class Invocation
 
     internal SeedList Seeds { get; }
 
-    internal MemberConnections Lines { get; } = new();
+    /// <summary>The database that all connections and HTTP requests of this invocation select.</summary>
+    internal DatabaseChoice Selection { get; private set; } = DatabaseChoice.None;
+
+    /// <inheritdoc cref="DatabaseChoice.Name"/>
+    internal string? Database => Selection.Name;
+
+    /// <summary>Whether the user has chosen a database, which may be the default one.</summary>
+    internal bool IsDatabaseSelected => Selection != DatabaseChoice.None;
+
+    /// <summary>The value of <c>--database</c>, or null if the flag wasn't passed.</summary>
+    internal string? DatabaseFlag => Typed.GetValue(_globals.Database);
+
+    internal MemberConnections Lines { get; private set; } = new();
 
     internal TimeSpan Timeout { get; }
 
@@ -164,6 +178,16 @@ internal sealed class Invocation
     /// <exception cref="FailureException">A file is invalid.</exception>
     internal Invocation Reload() => new(Typed, _globals, _machine);
 
+    /// <summary>Returns the same command for another database, or for the default one if the name is null.</summary>
+    internal Invocation ForDatabase(string? name) => With(new DatabaseChoice(name));
+
+    /// <summary>Returns the same command for the database with an ID.</summary>
+    internal Invocation ForGroup(GroupId group) =>
+        With(GroupNames.IsAssigned(group) ? new DatabaseChoice(null, group) : DatabaseChoice.None);
+
+    /// <summary>Returns a cluster-wide command for the database that the user has specified, if any.</summary>
+    internal Invocation ForSpecifiedDatabase() => ForDatabase(Text(_globals.Database, SettingCatalog.Database));
+
     /// <summary>Creates the transport for calls to the nodes.</summary>
     internal INetwork CreateNetwork() =>
         Terminal.Simulated?.Seams.Network ?? new SocketNetwork(new SocketNetworkOptions { Tls = TlsForCalls });
@@ -210,12 +234,18 @@ internal sealed class Invocation
     {
         var opened = new ConcurrentQueue<IAsyncDisposable>();
         string[] flags = FlagsThat(static setting =>
-            setting != SettingCatalog.Cluster && setting != SettingCatalog.Output
+            setting != SettingCatalog.Cluster && setting != SettingCatalog.Output && setting != SettingCatalog.Database
         );
+        string[] command = [.. words];
+        if (Selection.Text is { } database && DatabaseChoice.AppliesTo(command[0]))
+        {
+            flags = [.. flags, _globals.Database.Name, database];
+        }
+
         try
         {
             return await _globals.RunOther(
-                [.. words, "-c", string.Join(',', Seeds.Addresses), .. flags, .. ConfigFlag],
+                [.. command, "-c", string.Join(',', Seeds.Addresses), .. flags, .. ConfigFlag],
                 _machine with
                 {
                     Out = output,
@@ -247,7 +277,11 @@ internal sealed class Invocation
         bool isContext = !target.Contains(':', StringComparison.Ordinal);
         string[] flags = FlagsThat(setting =>
             setting != SettingCatalog.Cluster
-            && (isSameCluster || !(setting.IsOfCluster || setting == SettingCatalog.Context))
+            && (
+                isSameCluster
+                || (setting == SettingCatalog.Database && !isContext)
+                || !(setting.IsOfCluster || setting == SettingCatalog.Context)
+            )
         );
         return _globals.ReadOther(
             [Typed.CommandResult.Command.Name, isContext ? "--context" : "-c", target, .. flags, .. ConfigFlag],
@@ -258,6 +292,18 @@ internal sealed class Invocation
     /// <summary>Returns the value of a setting's global flag, or null if the flag wasn't passed.</summary>
     internal string? FlagValue(Setting setting) =>
         FlagsThat(each => each == setting) is [_, .., var last] ? last : null;
+
+    private Invocation With(DatabaseChoice selection)
+    {
+        if (selection == Selection)
+        {
+            return this;
+        }
+
+        var copy = (Invocation)MemberwiseClone();
+        (copy.Selection, copy.Lines) = (selection, new MemberConnections());
+        return copy;
+    }
 
     // The flag isn't a setting, but a derived command must read the same files.
     private string[] ConfigFlag => Typed.GetValue(_globals.Config) is { } path ? [_globals.Config.Name, path] : [];

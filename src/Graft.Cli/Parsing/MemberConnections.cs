@@ -47,12 +47,14 @@ internal sealed class MemberConnections
         }
 
         CallConnection connection = await CallConnection.OpenAsync(
-            new CallConnectionOptions
-            {
-                Credential = run.Credential,
-                ConnectTimeout = timeout,
-                HelloTimeout = timeout,
-            },
+            run.Selection.Apply(
+                new CallConnectionOptions
+                {
+                    Credential = run.Credential,
+                    ConnectTimeout = timeout,
+                    HelloTimeout = timeout,
+                }
+            ),
             run.CreateNetwork(),
             node,
             run.Terminal.Time,

@@ -17,15 +17,10 @@ internal static class DumpVerb
         {
             Description = "Read one node's local data, which may be stale; works without a quorum",
         };
-        var database = new Option<string?>("--database")
-        {
-            Description = "The database to read, if the application under graft run has several",
-            HelpName = "name",
-        };
         var verb = new GraftVerb("dump", "Print the database as SQL", VerbGroup.Safety)
         {
             Arguments = { tables },
-            Options = { stale, database },
+            Options = { stale },
             Examples = ["graft dump > orders.sql", "graft dump users | sqlite3 users.db"],
             Remarks =
             [
@@ -34,8 +29,10 @@ internal static class DumpVerb
                 "have enough disk space for a copy of the database.",
             ],
         };
-        return verbs.Calling(verb, async (run, connection, cancellation) =>
+        return verbs.With(verb, async (run, cancellation) =>
         {
+            (run, string? database) = await ApplicationDatabase.SplitAsync(run, cancellation);
+            await using var connection = new Connection(run);
             using var scratch = new ScratchDirectory();
             string copy = scratch.PathOf("dump.db");
             await Backup.FetchAsync(
@@ -45,7 +42,7 @@ internal static class DumpVerb
                 replaces: false,
                 run.Typed.GetValue(stale),
                 cancellation,
-                run.Typed.GetValue(database)
+                database
             );
             try
             {

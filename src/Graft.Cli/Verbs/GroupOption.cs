@@ -4,12 +4,14 @@ using Graft.Consensus;
 
 namespace Graft.Cli;
 
-/// <summary>The <c>--group</c> option of <c>graft log</c>.</summary>
+/// <summary>An option whose value is a group ID.</summary>
 internal sealed class GroupOption : Option<string?>
 {
     internal GroupOption()
-        : base("--group") =>
-        (Description, HelpName) = ("The entry's Raft group, such as 101 or g101 (default 1)", "id");
+        : this("--group", "The entry's Raft group, such as 101 or g101 (default 1)") { }
+
+    internal GroupOption(string name, string description)
+        : base(name) => (Description, HelpName) = (description, "id");
 
     /// <summary>Returns the group, or null if the option wasn't specified.</summary>
     /// <exception cref="FailureException">The value is not a group ID.</exception>
@@ -22,5 +24,5 @@ internal sealed class GroupOption : Option<string?>
             out ulong id
         )
             ? new GroupId(id)
-        : throw Failure.Usage($"--group: expected a group ID such as 101 or g101, found '{text}'");
+        : throw Failure.Usage($"{Name}: expected a group ID such as 101 or g101, found '{text}'");
 }

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -43,11 +42,6 @@ internal static class QueryVerb
         {
             Description = "Print the query plan instead of running the query",
         };
-        var database = new Option<string?>("--database")
-        {
-            Description = "The database to read, if the application under graft run has several",
-            HelpName = "name",
-        };
         var verb = new GraftVerb("query", "Run a read-only SQL query", VerbGroup.Machine)
         {
             Examples =
@@ -64,8 +58,7 @@ internal static class QueryVerb
         verb.Options.Add(index);
         verb.Options.Add(limit);
         verb.Options.Add(explain);
-        verb.Options.Add(database);
-        return verbs.CallingReadOnly(verb, async (run, connection, cancellation) =>
+        return verbs.With(verb, async (run, cancellation) =>
         {
             ReadConsistency level = ConsistencyFlags.Of(
                 run.Typed.GetValue(consistency),
@@ -81,13 +74,16 @@ internal static class QueryVerb
                 throw Failure.Usage($"--limit: expected a positive number, found {rowsMax}");
             }
 
+            (run, string? file) = await ApplicationDatabase.SplitAsync(run, cancellation);
             var query = new SqlQuery([statement])
             {
                 TimeMax = run.Timeout,
                 RowsMax = rowsMax,
-                Database = run.Typed.GetValue(database),
+                Database = file,
             };
-            return await QueryAsync(run, connection, query, level, isExplained, cancellation);
+
+            // The connection closes at process exit, which is faster.
+            return await QueryAsync(run, new Connection(run), query, level, isExplained, cancellation);
         });
     }
 
@@ -148,15 +144,16 @@ internal static class QueryVerb
             throw new FailureException(
                 ResultCode.Primary(failure.Code) switch
                 {
-                    ResultCode.ReadOnly when await FindApplicationAsync(run, cancellation) is { } application =>
-                        error with
-                        {
-                            Message = "a query can't modify the database",
-                            Facts = error.Facts.Add(
-                                $"only the application '{PlainText.Of(application)}' and graft exec can write to it"
-                            ),
-                            Hints = ["graft exec -- sqlite3 FILE \"...\""],
-                        },
+                    ResultCode.ReadOnly
+                        when await ApplicationDatabase.FindApplicationAsync(run, ProbeTimeout, cancellation)
+                            is { } application => error with
+                    {
+                        Message = "a query can't modify the database",
+                        Facts = error.Facts.Add(
+                            $"only the application '{PlainText.Of(application)}' and graft exec can write to it"
+                        ),
+                        Hints = ["graft exec -- sqlite3 FILE \"...\""],
+                    },
                     ResultCode.ReadOnly => error with
                     {
                         Facts = error.Facts.Add("graft query is read-only; use graft command to modify the database"),
@@ -176,30 +173,5 @@ internal static class QueryVerb
             )
         );
         return 0;
-    }
-
-    // Returns the name of the graft run application, or null if the first node that responds runs none.
-    private static async Task<string?> FindApplicationAsync(Invocation run, CancellationToken cancellation)
-    {
-        foreach (NodeAddress seed in run.Seeds.Addresses)
-        {
-            try
-            {
-                NodeReport report = await NodeReport.QueryAsync(
-                    run,
-                    seed,
-                    ProbeTimeout,
-                    isMeasured: false,
-                    cancellation
-                );
-                return report.Vitals.Program is { Length: > 0 } program ? program : null;
-            }
-            catch (FailureException)
-            {
-                // The result only adds advice to an error, so try the next node.
-            }
-        }
-
-        return null;
     }
 }

@@ -7,7 +7,20 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
 {
     internal GraftVerb With(GraftVerb verb, Func<Invocation, CancellationToken, Task<int>> run)
     {
-        verb.SetAction((parsed, cancellation) => run(new Invocation(parsed, globals, terminal), cancellation));
+        verb.SetAction(
+            async (parsed, cancellation) =>
+            {
+                var invocation = new Invocation(parsed, globals, terminal);
+                try
+                {
+                    return await run(invocation, cancellation);
+                }
+                catch (FailureException failed) when (invocation.DatabaseFlag is { } name && GroupNames.IsValid(name))
+                {
+                    throw new FailureException(invocation.Selection.Apply(failed.Failure));
+                }
+            }
+        );
         return verb;
     }
 

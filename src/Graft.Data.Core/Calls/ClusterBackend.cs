@@ -22,7 +22,18 @@ internal sealed class ClusterBackend(Cluster cluster) : ISqlBackend
 
     internal TimeSpan Timeout { get; set; } = GraftClient.TimeoutMax;
 
-    public async ValueTask<SqlResponse> QueryAsync(SqlQuery query, bool isStreamed, CancellationToken cancellation)
+    internal Cluster Cluster { get; private set; } = cluster;
+
+    /// <summary>
+    /// Resolves the database's name again. A pooled client may belong to a database that was dropped before the
+    /// connection opened. Only the first request may do this, so that no work is split between two databases.
+    /// </summary>
+    internal Func<CancellationToken, Task<Cluster>>? Reconnect { get; set; }
+
+    public ValueTask<SqlResponse> QueryAsync(SqlQuery query, bool isStreamed, CancellationToken cancellation) =>
+        Reconnect is null ? ReadAsync(query, cancellation) : SendFirstAsync(ReadAsync, query, cancellation);
+
+    private async ValueTask<SqlResponse> ReadAsync(SqlQuery query, CancellationToken cancellation)
     {
         query = query with
         {
@@ -34,20 +45,24 @@ internal sealed class ClusterBackend(Cluster cluster) : ISqlBackend
         // Later parts of the result keep this command's timeout.
         TimeSpan timeout = Timeout;
         SqlStream stream = await SqlStream.ReadAsync(
-            (call, level, token) => cluster.QueryAsync(call, level, timeout, token),
+            (call, level, token) => Cluster.QueryAsync(call, level, timeout, token),
             query,
-            cluster.Consistency,
+            Cluster.Consistency,
             cancellation
         );
-        cluster.RecordResponse();
+        Cluster.RecordResponse();
         return await SqlResponse.ReadAsync(stream, cancellation);
     }
 
     public ValueTask<SqlAnswer> WriteAsync(SqlRequest request, CancellationToken cancellation) =>
-        new(cluster.WriteAsync(request, Timeout, cancellation));
+        Reconnect is null
+            ? new(Cluster.WriteAsync(request, Timeout, cancellation))
+            : SendFirstAsync(WriteAsync, request, cancellation);
 
-    public async ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
-        await cluster.BeginAsync(options with { IdleMax = IdleMax }, () => Timeout, cancellation);
+    public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
+        Reconnect is null
+            ? new(Cluster.BeginAsync(options with { IdleMax = IdleMax }, () => Timeout, cancellation))
+            : SendFirstAsync(BeginAsync, options, cancellation);
 
     public ValueTask RollbackAsync(SqlTransaction transaction)
     {
@@ -57,5 +72,30 @@ internal sealed class ClusterBackend(Cluster cluster) : ISqlBackend
         ValueTask rollback = transaction.RollbackAsync();
         Timeout = usual;
         return rollback;
+    }
+
+    private async ValueTask<TResult> SendFirstAsync<TRequest, TResult>(
+        Func<TRequest, CancellationToken, ValueTask<TResult>> send,
+        TRequest request,
+        CancellationToken cancellation
+    )
+    {
+        (Func<CancellationToken, Task<Cluster>> reconnect, Reconnect) = (Reconnect!, null);
+        try
+        {
+            return await send(request, cancellation);
+        }
+        catch (RejectedException rejected) when (Cluster.MayBeDropped(rejected))
+        {
+            Cluster old = Cluster;
+            old.ForgetResponse();
+            Cluster = await reconnect(cancellation);
+            if (Cluster.Identity == old.Identity)
+            {
+                throw;
+            }
+
+            return await send(request, cancellation);
+        }
     }
 }

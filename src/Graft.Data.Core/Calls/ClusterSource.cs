@@ -18,15 +18,22 @@ internal sealed class ClusterSource(
     // The probe timeout for a client that has reached its cluster before.
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
+    // A node accepts 1,024 connections, and a process may use hundreds of databases, each with its own client.
+    private static readonly TimeSpan IdleInterval = TimeSpan.FromSeconds(30);
+
     private readonly Lock _gate = new();
-    private readonly List<Cluster> _clusters = [];
     private readonly LoginAttempts _logins = new(
         time ?? TimeProvider.System,
         seams?.Seed ?? (ulong)Random.Shared.NextInt64()
     );
 
-    // Session consistency must outlast an unpooled client. A log index is meaningful only in its own cluster.
-    private readonly ConcurrentDictionary<ClusterId, StrongBox<ulong>> _lastWrites = new();
+    // Session consistency must outlast a client. A log index is meaningful only in its own database.
+    private readonly ConcurrentDictionary<(ClusterId, GroupId), StrongBox<ulong>> _lastWrites = new();
+#pragma warning disable CA2213 // Both are disposed through Replace_NeedsLock.
+    private Cluster? _newest;
+    private ITimer? _idleTimer;
+#pragma warning restore CA2213
+    private bool _wasUsed;
     private bool _isDisposed;
 
     /// <summary>
@@ -49,12 +56,12 @@ internal sealed class ClusterSource(
         {
             if (await IsReachableAsync(known, cancellation))
             {
-                return known;
+                return known.IsNamed ? ShareLastWrite(known) : known;
             }
 
             Cluster other = await ReconnectAsync(cancellation);
             await known.LeaveAsync();
-            return other;
+            return other.IsNamed ? ShareLastWrite(other) : other;
         }
         catch
         {
@@ -64,19 +71,61 @@ internal sealed class ClusterSource(
     }
 
     /// <summary>Closes the sockets once all open connections have closed.</summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync()
     {
-        Cluster[] clusters;
         lock (_gate)
         {
             _isDisposed = true;
-            clusters = [.. _clusters];
         }
 
-        foreach (Cluster cluster in clusters)
+        return ClearAsync();
+    }
+
+    /// <summary>Retires the shared client. The next connection creates a new one.</summary>
+    internal ValueTask ClearAsync()
+    {
+        Cluster? old;
+        lock (_gate)
         {
-            await cluster.DisposeAsync();
+            old = Replace_NeedsLock(null);
         }
+
+        return old?.DisposeAsync() ?? default;
+    }
+
+    /// <summary>Creates a source with the same network and clock, but other settings.</summary>
+    internal ClusterSource With(GraftConnectionStringBuilder other) => new(other, time, seams);
+
+    private Cluster ShareLastWrite(Cluster cluster)
+    {
+        cluster.LastWrite = _lastWrites.GetOrAdd(cluster.Identity, cluster.LastWrite);
+        return cluster;
+    }
+
+    // Returns the previous client, which the caller must retire.
+    private Cluster? Replace_NeedsLock(Cluster? next)
+    {
+        _idleTimer?.Dispose();
+        (Cluster? old, _newest, _idleTimer) = (_newest, next, null);
+        if (next is { IsNamed: true })
+        {
+            using AsyncFlowControl flow = ExecutionContext.SuppressFlow();
+            _idleTimer = next.Time.CreateTimer(_ => CloseIfIdle(), null, IdleInterval, IdleInterval);
+        }
+
+        return old;
+    }
+
+    private void CloseIfIdle()
+    {
+        Cluster? idle;
+        lock (_gate)
+        {
+            idle = !_wasUsed && _newest is { IsInUse: false } ? Replace_NeedsLock(null) : null;
+            _wasUsed = false;
+        }
+
+        _ = idle?.DisposeAsync().AsTask();
     }
 
     // Creates an unpooled client and retires it immediately, so that the sockets close along with the only connection.
@@ -91,9 +140,8 @@ internal sealed class ClusterSource(
         await using (own)
         {
             await _logins.ConnectAsync(own, Timeout, cancellation);
-            own.LastWrite = _lastWrites.GetOrAdd(own.Id, own.LastWrite);
             own.TryUse();
-            return own;
+            return ShareLastWrite(own);
         }
     }
 
@@ -103,13 +151,13 @@ internal sealed class ClusterSource(
     {
         lock (_gate)
         {
-            if (_clusters.Count == 0 && !_isDisposed)
+            if (_newest is null && !_isDisposed)
             {
-                _clusters.Add(Make());
+                Replace_NeedsLock(Make());
             }
 
-            Cluster newest = _isDisposed ? throw new ObjectDisposedException(nameof(GraftDataSource)) : _clusters[^1];
-            newest.TryUse();
+            Cluster newest = _isDisposed ? throw new ObjectDisposedException(nameof(GraftDataSource)) : _newest!;
+            _wasUsed = newest.TryUse();
             return newest;
         }
     }
@@ -121,11 +169,17 @@ internal sealed class ClusterSource(
         try
         {
             await (
-                known.IsFresh
+                known.IsFresh || known.IsDropped
                     ? Task.CompletedTask
                     : known.ConnectAsync(known.Id == default ? Timeout : ProbeTimeout, cancellation)
             );
-            return true;
+            return !known.IsDropped;
+        }
+        catch (RejectedException rejected)
+            when (known.MayBeDropped(rejected) && (known.Id != default || rejected.Reason == RejectReason.NoSuchGroup))
+        {
+            // The name may have a new database, even if it was created only after a shared probe had begun.
+            return false;
         }
         catch (GraftException exception)
             when (known.Id != default
@@ -152,21 +206,24 @@ internal sealed class ClusterSource(
             throw;
         }
 
-        // If the cluster ID is unchanged, the cluster was only temporarily unreachable, so keep the existing client.
-        Cluster newest;
+        // If the database is the same, it was only temporarily unreachable, so keep the existing client.
+        Cluster chosen = other;
+        Cluster? retired = other;
         lock (_gate)
         {
-            newest = _clusters[^1];
-            if (newest.Id != other.Id && !_isDisposed)
+            if (_newest is { IsDropped: false } newest && newest.Identity == other.Identity)
             {
-                _clusters.Add(other);
-                newest = other;
+                chosen = newest;
+            }
+            else if (!_isDisposed)
+            {
+                retired = Replace_NeedsLock(other);
             }
 
-            newest.TryUse();
+            chosen.TryUse();
         }
 
-        await (newest == other ? default : other.DisposeAsync());
-        return newest;
+        await (retired?.DisposeAsync() ?? default);
+        return chosen;
     }
 }

@@ -20,7 +20,8 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
 {
     private const string NotDistributed =
         "Graft does not support distributed transactions. All connections in a transaction must use the same cluster, "
-        + "credentials and Foreign Keys setting. Use a separate TransactionScope for the other connection or resource.";
+        + "database, credentials and Foreign Keys setting. Use a separate TransactionScope for the other connection "
+        + "or resource.";
 
     private static readonly ConcurrentDictionary<Transaction, Lazy<EnlistedTransaction>> Active = new();
 
@@ -175,11 +176,11 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
         singlePhaseEnlistment.Aborted();
     }
 
-    private static (ClusterId, string, string, string, bool) IdentityOf(Cluster cluster)
+    private static ((ClusterId, GroupId), string, string, string, bool) IdentityOf(Cluster cluster)
     {
         GraftConnectionStringBuilder settings = cluster.Settings;
         return (
-            cluster.Id,
+            cluster.Identity,
             settings.Username,
             settings.Token,
             settings.ClientCertificate,

@@ -89,6 +89,12 @@ internal static class Telemetry
                 { "server.address", server.Host },
                 { "server.port", server.Port },
             };
+            if (session.Cluster.IsNamed)
+            {
+                activity?.SetTag("db.namespace", session.Cluster.Settings.Database);
+                tags.Add("db.namespace", session.Cluster.Settings.Database);
+            }
+
             if (error is not null)
             {
                 tags.Add("error.type", error);

@@ -47,6 +47,14 @@ internal static class FailureMap
                 $"{thrown.Message} If the cluster was rebuilt, open the connection again.",
                 false
             ),
+            RejectedException { Reason: RejectReason.NoSuchGroup } => new GraftSqlException(
+                $"SQLite Error {CannotOpen}: '{thrown.Message}'.",
+                CannotOpen,
+                CannotOpen
+            )
+            {
+                IsDatabaseNotFound = true,
+            },
             RejectedException rejected => Make(CodeOf(rejected.Reason), rejected.Message, IsTransient(rejected.Reason)),
             SqlFormatException formatError => Make(
                 Error,
@@ -83,7 +91,7 @@ internal static class FailureMap
             RejectReason.DiskFull => Full,
             RejectReason.TooLarge => TooBig,
             RejectReason.Unauthorized => Authorization,
-            RejectReason.NoSuchGroup or RejectReason.Removed => CannotOpen,
+            RejectReason.Removed => CannotOpen,
             RejectReason.Malformed => Error,
             _ => Busy,
         };

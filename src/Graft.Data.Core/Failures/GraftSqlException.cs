@@ -32,6 +32,9 @@ public sealed class GraftSqlException : SqliteException
     /// </summary>
     public bool IsOutcomeUnknown => UnknownWrite is not null;
 
+    /// <summary>Whether the connection's named database doesn't exist or was dropped.</summary>
+    public bool IsDatabaseNotFound { get; internal init; }
+
     /// <summary>
     /// Gets the ID of the write whose outcome is unknown, which can be passed to <c>GraftClient.ResolveAsync</c>.
     /// </summary>

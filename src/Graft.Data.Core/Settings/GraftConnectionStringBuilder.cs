@@ -43,6 +43,14 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
         set => Set(Keyword.Port, value.ToString(CultureInfo.InvariantCulture));
     }
 
+    /// <summary>Gets or sets the name of the database, or empty for the default one.</summary>
+    [AllowNull]
+    public string Database
+    {
+        get => Text(Keyword.Database) ?? "";
+        set => Set(Keyword.Database, value);
+    }
+
     /// <summary>Gets or sets the name that the cluster's activity list shows, up to its 64th character.</summary>
     [AllowNull]
     public string ApplicationName
@@ -195,6 +203,9 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
         get => Text(Known(keyword)) ?? "";
         set => Set(Known(keyword), System.Convert.ToString(value, CultureInfo.InvariantCulture));
     }
+
+    /// <summary>Whether a database other than the default one is selected.</summary>
+    internal bool IsNamed => !GroupNames.IsDefault(Database);
 
     /// <summary>The parsed node addresses.</summary>
     internal IReadOnlyList<NodeAddress> Addresses => Keyword.ReadHosts(Host, Port) ?? [];

@@ -21,6 +21,13 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
         "Servers"
     );
 
+    internal static readonly Keyword Database = new(
+        "Database",
+        GroupNames.Syntax,
+        static text => GroupNames.IsValid(text) ? text : null,
+        "Initial Catalog"
+    );
+
     internal static readonly Keyword Username = new(
         "Username",
         "a user name",
@@ -125,6 +132,7 @@ internal sealed record Keyword(string Name, string Expected, Func<string, object
         Port,
         ApplicationName,
         Enlist,
+        Database,
     ];
 
     private static readonly Dictionary<string, Keyword> ByName = All.SelectMany(static keyword =>

@@ -28,6 +28,7 @@ internal static class CallEnd
                 RejectReason.Unauthorized,
                 $"{text} Set credentials with GraftGrpcClientOptions.ConfigureChannel."
             ),
+            StatusCode.NotFound when node.SelectsDatabase => new RejectedException(RejectReason.NoSuchGroup, text),
             StatusCode.Unimplemented => new RejectedException(
                 RejectReason.Malformed,
                 $"{text} The server doesn't provide the graft.v1.Group service. Call MapGraftGrpc on the server."

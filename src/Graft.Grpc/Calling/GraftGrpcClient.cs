@@ -44,7 +44,7 @@ public sealed class GraftGrpcClient : IDisposable
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         (_options, _time) = (options.Copy(), time ?? TimeProvider.System);
-        _nodes = new NodeChannels(options, (uint)RandomNumberGenerator.GetInt32(int.MaxValue));
+        _nodes = new NodeChannels(_options, (uint)RandomNumberGenerator.GetInt32(int.MaxValue));
     }
 
     /// <summary>
@@ -127,15 +127,11 @@ public sealed class GraftGrpcClient : IDisposable
     {
         CallerContext.Leave();
         RetryDeadline retry = Begin(timeout);
-        var request = new V1.ResolveRequest
-        {
-            Session = write.Session,
-            Number = write.Sequence,
-            Group = _options.Group.Value,
-        };
+        var request = new V1.ResolveRequest { Session = write.Session, Number = write.Sequence };
         V1.ResolveResponse response;
         try
         {
+            request.Group = await FindGroupAsync(retry, cancellation);
             response = await CallWithRetryAsync(
                 (node, call) => node.Group.ResolveAsync(request, call),
                 write,
@@ -184,7 +180,6 @@ public sealed class GraftGrpcClient : IDisposable
             Query = UnsafeByteOperations.UnsafeWrap(query),
             Consistency = (V1.Consistency)((int)consistency.Kind + 1),
             AtLeast = consistency.Index.Value,
-            Group = _options.Group.Value,
         };
         if (consistency.Kind == ReadConsistencyKind.Bounded)
         {
@@ -194,6 +189,7 @@ public sealed class GraftGrpcClient : IDisposable
         RetryDeadline retry = Begin(timeout);
         try
         {
+            request.Group = await FindGroupAsync(retry, cancellation);
             V1.ReadResponse response = await new HedgedRead(_nodes, retry, _options.AttemptTimeout, _time).RunAsync(
                 request,
                 cancellation
@@ -261,15 +257,12 @@ public sealed class GraftGrpcClient : IDisposable
     // All waiting writes share this call, so the call uses its own timeout.
     private async Task<ulong?> OpenAsync()
     {
-        var request = new V1.OpenSessionRequest
-        {
-            Lifetime = Duration.FromTimeSpan(_options.SessionLifetime),
-            Group = _options.Group.Value,
-        };
+        var request = new V1.OpenSessionRequest { Lifetime = Duration.FromTimeSpan(_options.SessionLifetime) };
         TimeSpan timeout = _openTimeout > TimeSpan.Zero ? _openTimeout : _options.AttemptTimeout;
         RetryDeadline retry = Begin(timeout);
         try
         {
+            request.Group = await FindGroupAsync(retry, CancellationToken.None);
             V1.OpenSessionResponse opened = await CallWithRetryAsync(
                 (node, call) =>
                     node.Group.OpenSessionAsync(request, call.WithDeadline(retry.DeadlineOfAttempt(timeout))),
@@ -302,7 +295,7 @@ public sealed class GraftGrpcClient : IDisposable
             Session = numbered.Session,
             Number = numbered.Sequence,
             AnsweredBelow = numbered.AnsweredBelow,
-            Group = _options.Group.Value,
+            Group = _nodes.Group.Id.Value,
         };
         var writeId = new WriteId(default, numbered.Session, numbered.Sequence);
         var fate = new WriteFate("The write was not sent to any node.");
@@ -335,7 +328,7 @@ public sealed class GraftGrpcClient : IDisposable
                 catch (ObjectDisposedException) when (fate.MayBeDone)
                 {
                     // This attempt was not sent, but an earlier one was in flight when the client was disposed.
-                    throw fate.GiveUp(_options.Group, writeId);
+                    throw fate.GiveUp(_nodes.Group.Id, writeId);
                 }
 
                 if (fate.Judge(attempt, writeId) is { } end)
@@ -349,7 +342,7 @@ public sealed class GraftGrpcClient : IDisposable
                 }
             } while (await retry.PauseAsync(fate.Last.RetryAfter, cancellation));
 
-            throw fate.GiveUp(_options.Group, writeId);
+            throw fate.GiveUp(_nodes.Group.Id, writeId);
         }
         catch (UnknownOutcomeException)
         {
@@ -367,6 +360,23 @@ public sealed class GraftGrpcClient : IDisposable
                 _session.Answered(numbered.Session, numbered.Sequence);
             }
         }
+    }
+
+    private async ValueTask<ulong> FindGroupAsync(RetryDeadline retry, CancellationToken cancellation)
+    {
+        if (!_nodes.Group.IsResolved)
+        {
+            AsyncUnaryCall<V1.GetStatusResponse>? last = null;
+            await CallWithRetryAsync(
+                (node, call) => last = node.Group.GetStatusAsync(new V1.GetStatusRequest(), call),
+                default,
+                retry,
+                cancellation
+            );
+            _nodes.Group.Resolve(await last!.ResponseHeadersAsync);
+        }
+
+        return _nodes.Group.Id.Value;
     }
 
     private static WriteAttempt ToAttempt(GraftException end) =>

@@ -15,6 +15,12 @@ public sealed class GraftGrpcClientOptions
     /// <summary>The group to call. Needed only if the nodes serve several groups.</summary>
     public GroupId Group { get; set; } = GraftNode.DefaultGroup;
 
+    /// <summary>
+    /// The name of a Graft server's database, or null for the default one. The client resolves the name once, and
+    /// never calls a later database of the same name.
+    /// </summary>
+    public string? Database { get; set; }
+
     /// <summary>The timeout for calls that do not specify one. Must be positive and at most one day.</summary>
     public TimeSpan DefaultTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
@@ -45,6 +51,12 @@ public sealed class GraftGrpcClientOptions
             nameof(Addresses),
             "contain only URLs that start with http:// or https://"
         );
+        Check(
+            GroupNames.IsDefault(Database) || GroupNames.IsValid(Database!),
+            nameof(Database),
+            $"be {GroupNames.Syntax}"
+        );
+        Check(Database is null || Group == GraftNode.DefaultGroup, nameof(Database), "be null if Group is set");
         Check(IsTime(DefaultTimeout), nameof(DefaultTimeout), "be positive and at most one day");
         Check(IsTime(AttemptTimeout), nameof(AttemptTimeout), "be positive and at most one day");
         Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "be at least one second");

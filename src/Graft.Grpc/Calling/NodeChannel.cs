@@ -1,11 +1,14 @@
+using Grpc.Core.Interceptors;
 using Grpc.Net.Client;
 
 namespace Graft.Grpc;
 
 /// <summary>The gRPC channel to one node.</summary>
-internal sealed class NodeChannel(Uri address, GrpcChannel channel) : IDisposable
+internal sealed class NodeChannel(Uri address, GrpcChannel channel, GroupSelection group) : IDisposable
 {
-    internal V1.Group.GroupClient Group { get; } = new(channel);
+    internal V1.Group.GroupClient Group { get; } = group.IsNamed ? new(channel.Intercept(group.AddTo)) : new(channel);
+
+    internal bool SelectsDatabase => group.IsNamed;
 
     internal string Name => address.Authority;
 

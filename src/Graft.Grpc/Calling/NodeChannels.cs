@@ -10,11 +10,14 @@ internal sealed class NodeChannels : IDisposable
 
     internal NodeChannels(GraftGrpcClientOptions options, uint first)
     {
-        _channels = [.. options.Addresses.Select(address => new NodeChannel(address, Open(address, options)))];
+        Group = new GroupSelection(options);
+        _channels = [.. options.Addresses.Select(address => new NodeChannel(address, Open(address, options), Group))];
 
         // Spread clients across the nodes.
         _current = (int)(first % (uint)_channels.Length);
     }
+
+    internal GroupSelection Group { get; }
 
     /// <summary>The node that calls currently go to.</summary>
     internal NodeChannel Current => _channels[Volatile.Read(ref _current)];

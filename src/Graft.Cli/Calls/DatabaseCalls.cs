@@ -1,0 +1,142 @@
+using System.Globalization;
+using System.Text.Json;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <summary>A client of <c>/api/v1/databases</c>. All requests are safe to repeat on another node.</summary>
+internal static class DatabaseCalls
+{
+    private const string Path = "api/v1/databases";
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
+
+    // The time that a node gets to explain why an operation has timed out.
+    private static readonly TimeSpan ResponseMargin = TimeSpan.FromSeconds(2);
+
+    /// <summary>Lists the databases, starting with the default one.</summary>
+    internal static async Task<IReadOnlyList<DatabaseInfo>> ListAsync(Invocation run, CancellationToken cancellation)
+    {
+        JsonElement list = await CallAsync(run, HttpMethod.Get, "", null, cancellation);
+        return
+        [
+            .. list.GetProperty("databases")
+                .EnumerateArray()
+                .Select(static each => new DatabaseInfo(
+                    each.GetProperty("name").GetString() ?? "",
+                    IdOf(each),
+                    Enum.Parse<DatabasePhase>(each.GetProperty("state").GetString()!, ignoreCase: true),
+                    BytesOf(each, "size"),
+                    BytesOf(each, "disk_size"),
+                    BytesOf(each, "max_size")
+                )),
+        ];
+    }
+
+    /// <summary>Creates a database, and waits until it is open.</summary>
+    internal static async Task<DatabaseInfo> CreateAsync(
+        Invocation run,
+        string name,
+        long? maxBytes,
+        CancellationToken cancellation
+    )
+    {
+        string body = JsonText.Of(json =>
+        {
+            json.WriteStartObject();
+            json.WriteString("name", name);
+            json.WriteString("request_id", Guid.NewGuid());
+            if (maxBytes > 0)
+            {
+                json.WriteNumber("max_size", maxBytes.Value);
+            }
+
+            json.WriteEndObject();
+        });
+        JsonElement created = await CallAsync(run, HttpMethod.Post, "", body, cancellation);
+        return new DatabaseInfo(
+            created.GetProperty("name").GetString()!,
+            IdOf(created),
+            DatabasePhase.Open,
+            0,
+            0,
+            maxBytes ?? 0
+        );
+    }
+
+    /// <summary>Drops a database by ID, so that a retry can't drop a later one of the same name.</summary>
+    internal static async Task DropAsync(Invocation run, GroupId id, bool force, CancellationToken cancellation)
+    {
+        try
+        {
+            string query = string.Create(CultureInfo.InvariantCulture, $"&id={id.Value}{(force ? "&force" : "")}");
+            await CallAsync(run, HttpMethod.Delete, query, null, cancellation);
+        }
+        catch (FailureException failed) when (failed.Failure.Code is FailureCode.Refused or FailureCode.Incompatible)
+        {
+            // An earlier attempt may have succeeded.
+            if ((await ListAsync(run, cancellation)).Any(each => each.Id == id))
+            {
+                throw;
+            }
+        }
+    }
+
+    private static GroupId IdOf(JsonElement database) =>
+        new(ulong.Parse(database.GetProperty("id").GetString()!, CultureInfo.InvariantCulture));
+
+    private static long BytesOf(JsonElement database, string name) =>
+        database.GetProperty(name) is { ValueKind: JsonValueKind.Number } bytes ? bytes.GetInt64() : 0;
+
+    private static async Task<JsonElement> CallAsync(
+        Invocation run,
+        HttpMethod method,
+        string query,
+        string? body,
+        CancellationToken cancellation
+    )
+    {
+        TimeSpan timeout = method == HttpMethod.Get ? run.Timeout : run.WriteTimeout;
+        var call = new JsonCall(run, timeout + ResponseMargin, "graft database list");
+        string path = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Path}?timeout={timeout.TotalMilliseconds:0}ms{query}"
+        );
+        long began = run.Terminal.Time.GetTimestamp();
+        NodeAddress[] nodes = [.. run.Seeds.Addresses];
+        Failure? unknown = null;
+        for (int attempt = 1; ; attempt++)
+        {
+            using var http = new NodeHttp(run.ForDatabase(null), nodes);
+            try
+            {
+                return await call.SendAsync(http, method, path, body, cancellation);
+            }
+            catch (FailureException failed) when (failed.Failure.Code == FailureCode.Incompatible)
+            {
+                throw new FailureException(
+                    failed.Failure with
+                    {
+                        Facts = ["named databases require version 0.5.0 or later on all nodes"],
+                    }
+                );
+            }
+            catch (FailureException failed)
+                when (failed.Failure is { IsRetryable: true } or { Code: FailureCode.UnknownOutcome })
+            {
+                // A later rejection doesn't prove that an earlier attempt had no effect.
+                unknown = failed.Failure.Outcome == Outcome.Unknown ? failed.Failure : unknown;
+                TimeSpan elapsed = run.Terminal.Time.GetElapsedTime(began);
+                if (attempt >= Math.Min(2, nodes.Length) && elapsed >= run.OutageTimeout)
+                {
+                    throw new FailureException(unknown ?? failed.Failure);
+                }
+            }
+
+            nodes = [.. nodes.OrderBy(node => node == http.Node)];
+            await Task.Delay(RetryDelay, run.Terminal.Time, CancellationToken.None);
+        }
+    }
+}

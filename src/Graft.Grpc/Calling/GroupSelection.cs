@@ -1,0 +1,43 @@
+using System.Globalization;
+using Graft.Consensus;
+using Grpc.Core;
+
+namespace Graft.Grpc;
+
+/// <summary>The group that a client calls. A database is selected by name until its ID is known.</summary>
+internal sealed class GroupSelection(GraftGrpcClientOptions options)
+{
+    private const string IdHeader = "x-graft-database-id";
+
+    private ulong _id = GroupNames.IsDefault(options.Database) ? options.Group.Value : 0;
+
+    internal bool IsNamed { get; } = !GroupNames.IsDefault(options.Database);
+
+    internal GroupId Id => new(Volatile.Read(ref _id));
+
+    internal bool IsResolved => !IsNamed || Id.Value != 0;
+
+    /// <summary>Adds the selector of a named database to a request's metadata.</summary>
+    internal Metadata AddTo(Metadata headers) =>
+        [
+            .. headers,
+            IsResolved
+                ? new Metadata.Entry(IdHeader, Id.Value.ToString(CultureInfo.InvariantCulture))
+                : new Metadata.Entry("x-namespace", options.Database!),
+        ];
+
+    /// <summary>Takes the ID from a response. An older server ignores the name, and returns no ID.</summary>
+    internal void Resolve(Metadata headers)
+    {
+        if (!ulong.TryParse(headers.GetValue(IdHeader), CultureInfo.InvariantCulture, out ulong id))
+        {
+            throw new RejectedException(
+                RejectReason.NoSuchGroup,
+                $"Database '{options.Database}' was not found, because the server doesn't support named databases. "
+                    + "They require graft start, version 0.5.0 or later."
+            );
+        }
+
+        Interlocked.CompareExchange(ref _id, id, 0);
+    }
+}
