@@ -28,6 +28,12 @@ public sealed record CallConnectionOptions
     /// <inheritdoc cref="Hello.Log"/>
     internal LogExtent Log { get; init; }
 
+    /// <inheritdoc cref="Hello.GroupName"/>
+    internal string? GroupName { get; init; }
+
+    /// <summary>The ID of the group to select, which takes precedence over the name.</summary>
+    internal GroupId? Group { get; init; }
+
     /// <summary>The credential to authenticate with, or null for no authentication.</summary>
     public Credential? Credential { get; init; }
 

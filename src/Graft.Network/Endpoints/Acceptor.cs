@@ -1,4 +1,5 @@
 using System.Buffers;
+using Graft.Consensus;
 
 namespace Graft.Network;
 
@@ -202,14 +203,9 @@ internal sealed class Acceptor
                 : HelloRules.Check(hello, _endpoint.Host.Cluster, _options.Node, _options.Incarnation)
                     ?? HelloRules.CheckTarget(hello, _endpoint.Advertised);
             byte[] proof = [];
-            if (
-                refusal is null
-                && hello!.Login is { } login
-                && _endpoint.Host.Logins is { } logins
-                && logins.Asks(login)
-            )
+            if (refusal is null)
             {
-                (hello, refusal, proof) = await AuthenticateAsync(connection, reader, hello, helloBytes, login, logins);
+                (hello, refusal, proof) = await AuthenticateAsync(connection, reader, hello!, helloBytes);
             }
 
             hello = hello is null ? null : hello with { RemoteName = connection.RemoteName };
@@ -245,19 +241,38 @@ internal sealed class Acceptor
         }
     }
 
+    // The host must never see a group ID that only the sender has vouched for.
+    private async ValueTask<(Hello, ILogins?)> SelectGroupAsync(Hello hello)
+    {
+        ILogins? logins = _endpoint.Host.Logins;
+        if (hello is not { SelectsGroup: true, Node: null } || logins is not IGroupLogins groups)
+        {
+            return (hello with { Group = null, GroupName = null }, logins);
+        }
+
+        (GroupId group, ILogins selected) = await groups.SelectAsync(hello, _endpoint.Stopping);
+        return (hello with { Group = group }, selected);
+    }
+
     // Runs challenge-response authentication. On success, also returns this side's proof for mutual authentication.
     private async Task<(Hello, HelloRefusal?, byte[])> AuthenticateAsync(
         IConnection connection,
         FrameReader reader,
         Hello hello,
-        byte[] helloBytes,
-        Login login,
-        ILogins logins
+        byte[] helloBytes
     )
     {
         Verifier? verifier;
+        Login? login = hello.Login;
+        ILogins? logins;
         try
         {
+            (hello, logins) = await SelectGroupAsync(hello);
+            if (login is null || logins?.Asks(login) != true)
+            {
+                return (hello, null, []);
+            }
+
             verifier = await logins.FindAsync(login, connection.RemoteName, _endpoint.Stopping);
         }
         catch (OverloadedException exception)
@@ -345,6 +360,7 @@ internal sealed class Acceptor
             ElectionTimeout = _options.ElectionTimeout,
             Proof = proof,
             Start = _endpoint.Host.Log.Start,
+            Group = hello.Group,
         };
         await Dialer.WriteFrameAsync(
             connection.Output,

@@ -53,6 +53,17 @@ public sealed record Hello
     /// </summary>
     internal NodeAddress? Target { get; init; }
 
+    /// <summary>The name of the group that a client selects, or null.</summary>
+    internal string? GroupName { get; init; }
+
+    /// <summary>
+    /// The ID of the selected group, which takes precedence over the name; null if there is none. The acceptor replaces
+    /// it with the result of <see cref="IGroupLogins.SelectAsync"/>.
+    /// </summary>
+    internal GroupId? Group { get; init; }
+
+    internal bool SelectsGroup => Group is not null || GroupName is not null;
+
     /// <summary>
     /// The <see cref="IConnection.RemoteName"/> of the connection that delivered this handshake, or empty if the
     /// handshake was not received on an accepted connection. Not transmitted.

@@ -19,11 +19,15 @@ public sealed record HelloRefusal(RefusalCode Code, ulong Said, ulong Held, stri
     /// <summary>Another process may still have the sender's node ID; retry later. Both values are zero.</summary>
     internal const RefusalCode NodeIdInUse = (RefusalCode)14;
 
+    /// <summary>The selected group doesn't exist. Both values are zero.</summary>
+    internal const RefusalCode NoSuchGroup = (RefusalCode)15;
+
     /// <summary>Whether the refusal is transient, so the same handshake may succeed later.</summary>
     public bool IsPassing => Code is RefusalCode.Busy or RefusalCode.Draining or RefusalCode.NotReady or NodeIdInUse;
 
     /// <summary>Whether the refusal is expected while a node starts or stops.</summary>
     internal bool IsRoutine => Code is RefusalCode.Draining or RefusalCode.NotReady or NodeIdInUse;
 
-    public override string ToString() => Code is CopiedDirectory or NodeIdInUse ? Text : $"{Code}: {Text}";
+    public override string ToString() =>
+        Code is CopiedDirectory or NodeIdInUse or NoSuchGroup ? Text : $"{Code}: {Text}";
 }

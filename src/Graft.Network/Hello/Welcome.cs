@@ -36,4 +36,7 @@ public sealed record Welcome
 
     /// <summary>The acceptor's <see cref="LogExtent.Start"/>. Zero for releases up to 0.4.0.</summary>
     internal ulong Start { get; init; }
+
+    /// <summary>The group that the client selected. Null if the acceptor has ignored the selection.</summary>
+    internal GroupId? Group { get; init; }
 }

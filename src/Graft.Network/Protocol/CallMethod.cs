@@ -161,4 +161,13 @@ public static class CallMethod
     /// Returns another member's <see cref="Vitals"/> to a client that can't reach it. The body is the node ID (u64).
     /// </summary>
     internal const ushort MemberVitals = 45;
+
+    /// <summary>Creates or drops a database. Body: <c>DatabaseCall</c>. Response: <see cref="WriteReply"/>.</summary>
+    internal const ushort Databases = 46;
+
+    /// <summary>
+    /// Asks whether a node has durably deleted the addressed group. No request body. The response is one byte, 1 or 0.
+    /// Only nodes may call this method.
+    /// </summary>
+    internal const ushort CheckDeleted = 47;
 }

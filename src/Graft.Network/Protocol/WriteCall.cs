@@ -15,6 +15,9 @@ namespace Graft.Network;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct WriteCall(WriteForm Form, WriteOptions Options, ReadOnlyMemory<byte> Command)
 {
+    /// <summary>The form that creates and deletes named groups. Only nodes may send it.</summary>
+    internal const WriteForm NameForm = (WriteForm)13;
+
     private const byte LocalOnly = 1;
     private const int HeadMax = 2 + (3 * WireWriter.VarintBytesMax);
 
@@ -49,7 +52,7 @@ public readonly record struct WriteCall(WriteForm Form, WriteOptions Options, Re
         };
         call = new WriteCall((WriteForm)form, options, reader.HasFailed ? default : body[reader.Position..]);
         return !reader.HasFailed
-            && form is >= (byte)WriteForm.Command and <= (byte)WriteForm.SkipEntry
+            && form is (>= (byte)WriteForm.Command and <= (byte)WriteForm.SkipEntry) or (byte)NameForm
             && flags <= LocalOnly;
     }
 }

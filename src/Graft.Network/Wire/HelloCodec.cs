@@ -27,31 +27,42 @@ internal static class HelloCodec
         writer.Write(hello.Expected?.Value ?? 0);
         WriteAddress(ref writer, hello.Advertised);
         writer.Write(hello.Epoch.Value);
+
+        // An optional field is also written if a later one is.
+        bool hasStart = hello.Log.Start != 0 || hello.SelectsGroup;
+        bool hasTarget = hasStart || hello.Target is not null;
+        bool hasLog = hasTarget || hello.Log != default;
         if (hello.Login is { } login)
         {
             writer.Write((byte)login.Kind);
             WriteShort(ref writer, login.Name);
             WriteNonce(ref writer, login.Nonce);
         }
-        else if (hello.Log != default || hello.Target is not null)
+        else if (hasLog)
         {
             writer.Write((byte)0);
         }
 
-        if (hello.Log != default || hello.Target is not null)
+        if (hasLog)
         {
             writer.Write(hello.Log.Found);
             writer.Write(hello.Log.Durable);
         }
 
-        if (hello.Target is not null || hello.Log.Start != 0)
+        if (hasTarget)
         {
             WriteAddress(ref writer, hello.Target);
         }
 
-        if (hello.Log.Start != 0)
+        if (hasStart)
         {
             writer.Write(hello.Log.Start);
+        }
+
+        if (hello.SelectsGroup)
+        {
+            writer.Write(hello.Group?.Value ?? 0);
+            WriteShort(ref writer, hello.GroupName ?? "");
         }
 
         return writer.Position;
@@ -79,6 +90,8 @@ internal static class HelloCodec
 
         NodeAddress? target = rest.Remaining > 0 ? ReadAddress(ref rest) : null;
         log = rest.Remaining >= sizeof(ulong) ? log with { Start = rest.ReadUInt64() } : log;
+        GroupId? group = ReadGroup(ref rest);
+        ReadOnlySpan<byte> groupName = rest.ReadBytes(rest.ReadByte());
 
         // Only call connections may omit the node id, and a running node always has an incarnation.
         bool isNode = (flags & HasNode) != 0;
@@ -104,6 +117,8 @@ internal static class HelloCodec
                 Login = login,
                 Log = log,
                 Target = target,
+                Group = group,
+                GroupName = groupName.IsEmpty ? null : Encoding.UTF8.GetString(groupName),
             }
             : null;
     }
@@ -120,9 +135,14 @@ internal static class HelloCodec
         writer.Write(welcome.Proof.IsEmpty ? (byte)0 : HasProof);
         writer.Write(welcome.Proof.Span);
         writer.Write((uint)Math.Clamp(welcome.ElectionTimeout.TotalMicroseconds, 0, uint.MaxValue));
-        if (welcome.Start != 0)
+        if (welcome.Start != 0 || welcome.Group is not null)
         {
             writer.Write(welcome.Start);
+        }
+
+        if (welcome.Group is { } group)
+        {
+            writer.Write(group.Value);
         }
 
         return writer.Position;
@@ -146,6 +166,7 @@ internal static class HelloCodec
                     : default,
             ElectionTimeout = TimeSpan.FromMicroseconds(reader.Remaining >= sizeof(uint) ? reader.ReadUInt32() : 0),
             Start = reader.Remaining >= sizeof(ulong) ? reader.ReadUInt64() : 0,
+            Group = ReadGroup(ref reader),
         };
         return reader.HasFailed || welcome.Incarnation == Incarnation.Unknown ? null : welcome;
     }
@@ -193,6 +214,9 @@ internal static class HelloCodec
         // Invalid UTF-8 becomes replacement characters. The message is only displayed, so that is harmless.
         return Encoding.UTF8.GetString(reader.ReadBytes(length));
     }
+
+    private static GroupId? ReadGroup(ref WireReader reader) =>
+        reader.Remaining >= sizeof(ulong) && reader.ReadUInt64() is > 0 and ulong id ? new GroupId(id) : null;
 
     private static void WriteAddress(ref WireWriter writer, NodeAddress? address) =>
         WriteShort(ref writer, address?.ToString() ?? "");

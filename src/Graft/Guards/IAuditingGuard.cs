@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Network;
 
 namespace Graft;
@@ -5,6 +6,16 @@ namespace Graft;
 /// <summary>A guard that knows the accounts and the administrative commands of its state machine.</summary>
 internal interface IAuditingGuard : INodeGuard
 {
+    /// <summary>Returns the guard of the group that a client's call addresses. Precedes all other checks.</summary>
+    /// <exception cref="RejectedException">The client must not reach that group.</exception>
+    ValueTask<IAuditingGuard> ForCallAsync(
+        Hello caller,
+        GroupId group,
+        ushort method,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => new(this);
+
     /// <summary>Returns the account that a client is logged in to, or null.</summary>
     string? AccountOf(Hello caller);
 

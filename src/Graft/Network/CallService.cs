@@ -49,45 +49,43 @@ internal sealed class CallService(
 
     private async ValueTask<CallReply> DispatchAsync(CallRequest request, CancellationToken cancellation)
     {
-        // The response reveals no data, so any client that may connect may ask.
-        if (request.Method == CallMethod.ProbeBackup)
-        {
-            return Backups is null
-                ? Failure(ReplyStatus.Rejected, RejectReason.Malformed, "This node serves its backups over HTTP.")
-                : Done(Encoding.UTF8.GetBytes(Backups.RestoredFrom));
-        }
-
-        // This constant response reveals no data either.
-        if (request.Method == CallMethod.ListKnownGroups && ManagesGroups)
-        {
-            return Done(GroupList.Encode([GroupRegistry.First])) with { ChangedNothing = true };
-        }
-
-        bool isPeerQuery = request is { Method: CallMethod.Describe, Caller.Node: not null };
-        if ((isPeerQuery ? runtime.FindHosted(request.Group) : runtime.Find(request.Group)) is not { } group)
-        {
-            return isPeerQuery && runtime.IsDeleted(request.Group)
-                ? Done(
-                    new GroupInfo(default, null, default, default, Membership.Empty, []) { IsDeleted = true }.Encode()
-                )
-                : Failure(
-                    ReplyStatus.Rejected,
-                    RejectReason.NoSuchGroup,
-                    $"Group {request.Group} does not exist on {runtime.Identity.Node}."
-                );
-        }
-
         try
         {
+            INodeGuard? groupGuard =
+                guard is IAuditingGuard accounts && request.Caller.Node is null
+                    ? await accounts.ForCallAsync(
+                        request.Caller,
+                        request.Group,
+                        request.Method,
+                        request.Remaining,
+                        cancellation
+                    )
+                    : guard;
+            if (ServeWithoutGroup(request) is { } reply)
+            {
+                return reply;
+            }
+
+            if (
+                (IsPeerQuery(request) ? runtime.FindHosted(request.Group) : runtime.Find(request.Group))
+                is not { } group
+            )
+            {
+                return DescribeMissing(request);
+            }
+
+            // Calls from nodes aren't checked: the calling node has authenticated, and a forwarded request was
+            // authorized by the node that received it from the client.
+            INodeGuard? clientGuard = request.Caller.Node is null ? groupGuard : null;
             if (request.Method == CallMethod.Backup)
             {
                 // No node sends or forwards this request, so a caller's node ID is no reason to skip the check.
-                guard?.AdmitBackup(request.Caller);
+                groupGuard?.AdmitBackup(request.Caller);
             }
-            else if (GuardOf(request) is { } activeGuard && request.Method is not (CallMethod.Write or CallMethod.Read))
+            else if (clientGuard is not null && request.Method is not (CallMethod.Write or CallMethod.Read))
             {
                 // An application's guard can't name the internal method, and would permit it only to administrators.
-                activeGuard.Admit(
+                clientGuard.Admit(
                     request.Caller,
                     request.Method switch
                     {
@@ -100,8 +98,8 @@ internal sealed class CallService(
 
             return request.Method switch
             {
-                CallMethod.Write => await WriteAsync(group, request, cancellation),
-                CallMethod.Read => await ReadAsync(group, request, cancellation),
+                CallMethod.Write => await WriteAsync(group, request, clientGuard, cancellation),
+                CallMethod.Read => await ReadAsync(group, request, clientGuard, cancellation),
                 CallMethod.Describe => await DescribeAsync(group, request),
                 CallMethod.ChangeMembers or CallMethod.PlanMembers or CallMethod.ListMembers => Done(
                     WriteReply.Encode(
@@ -141,6 +139,9 @@ internal sealed class CallService(
                 CallMethod.Activity
                     when request.Caller.Node is not null && runtime.Callbacks.ServeActivity is { } serve => Done(
                     serve(request.Body)
+                ),
+                CallMethod.Databases when runtime.Callbacks.ServeDatabases is { } change => Done(
+                    WriteReply.Encode(await change(request, cancellation))
                 ),
                 CallMethod.WriteLock => Done(await LockCall.ServeAsync(group, runtime.Clock, request)),
                 CallMethod.Tell => HandleNotification(request),
@@ -195,23 +196,65 @@ internal sealed class CallService(
         }
     }
 
-    // Calls from nodes aren't checked: the calling node has authenticated, and a forwarded request was authorized by
-    // the node that received it from the client.
-    private INodeGuard? GuardOf(CallRequest request) => request.Caller.Node is null ? guard : null;
+    private static bool IsPeerQuery(CallRequest request) =>
+        request is { Method: CallMethod.Describe, Caller.Node: not null };
 
-    private async ValueTask<CallReply> WriteAsync(GroupActor group, CallRequest request, CancellationToken cancellation)
+    // These responses reveal no data, so they need no permission.
+    private CallReply? ServeWithoutGroup(CallRequest request) =>
+        request.Method switch
+        {
+            CallMethod.ProbeBackup => Backups is null
+                ? Failure(ReplyStatus.Rejected, RejectReason.Malformed, "This node serves its backups over HTTP.")
+                : Done(Encoding.UTF8.GetBytes(Backups.RestoredFrom)),
+            CallMethod.ListKnownGroups when ManagesGroups => Done(GroupList.Encode([GroupRegistry.First])) with
+            {
+                ChangedNothing = true,
+            },
+            CallMethod.CheckDeleted when request.Caller.Node is not null => Done(
+                BitConverter.GetBytes(runtime.IsErased(request.Group))
+            ),
+            _ => null,
+        };
+
+    private CallReply DescribeMissing(CallRequest request)
     {
-        if (!WriteCall.TryRead(request.Body, out WriteCall call))
+        bool isDeleted = runtime.IsDeleted(request.Group);
+        if (isDeleted && IsPeerQuery(request))
+        {
+            return Done(
+                new GroupInfo(default, null, default, default, Membership.Empty, []) { IsDeleted = true }.Encode()
+            );
+        }
+
+        // A client that has selected the group would take NoSuchGroup as proof of a deletion.
+        return Failure(
+            ReplyStatus.Rejected,
+            request.Caller.Group == request.Group && !isDeleted ? RejectReason.NoLeader : RejectReason.NoSuchGroup,
+            $"Group {request.Group} does not exist on {runtime.Identity.Node}."
+        );
+    }
+
+    private async ValueTask<CallReply> WriteAsync(
+        GroupActor group,
+        CallRequest request,
+        INodeGuard? clientGuard,
+        CancellationToken cancellation
+    )
+    {
+        if (
+            !WriteCall.TryRead(request.Body, out WriteCall call)
+            || (call.Form == WriteCall.NameForm && request.Caller.Node is null)
+        )
         {
             return Malformed("a write");
         }
 
         // Copy the command, because the connection owns the request body.
         ReadOnlyMemory<byte> sent = call.Command.ToArray();
-        ReadOnlyMemory<byte> command = GuardOf(request)?.AdmitWrite(request.Caller, call.Form, sent) ?? sent;
+        ReadOnlyMemory<byte> command = clientGuard?.AdmitWrite(request.Caller, call.Form, sent) ?? sent;
         if (request.Caller.Node is null)
         {
-            call = call with { Options = SessionAccess.Admit(call, request.Caller, guard, group.Origin) };
+            call = call with { Options = SessionAccess.Admit(call, request.Caller, clientGuard, group.Origin) };
         }
 
         if (Router is { } router && call.Form == WriteForm.Command && request.Caller.Node is null)
@@ -230,9 +273,9 @@ internal sealed class CallService(
                 ? leaderRequests.Writes.WriteAsync(group, command, options, request.Caller, request.Hops, cancellation)
                 : group.WriteAsync(call.Form, command, options, cancellation, request.Hops)
         );
-        if (!result.Answer.IsEmpty && GuardOf(request) is { } activeGuard)
+        if (!result.Answer.IsEmpty && clientGuard is not null)
         {
-            result = result with { Answer = activeGuard.Release(request.Caller, result.Answer) };
+            result = result with { Answer = clientGuard.Release(request.Caller, result.Answer) };
         }
 
         if (result.Answer.Length <= ResultBytesMax)
@@ -247,7 +290,12 @@ internal sealed class CallService(
         return new CallReply(ReplyStatus.Unknown, new FailureReply(RejectReason.TooLarge, null, write, text).Encode());
     }
 
-    private async ValueTask<CallReply> ReadAsync(GroupActor group, CallRequest request, CancellationToken cancellation)
+    private async ValueTask<CallReply> ReadAsync(
+        GroupActor group,
+        CallRequest request,
+        INodeGuard? clientGuard,
+        CancellationToken cancellation
+    )
     {
         if (!ReadCall.TryRead(request.Body, out ReadCall call))
         {
@@ -258,7 +306,7 @@ internal sealed class CallService(
         if (call.Query is { } bytes)
         {
             ReadOnlyMemory<byte> copy = bytes.ToArray();
-            query = GuardOf(request)?.AdmitQuery(request.Caller, copy) ?? copy;
+            query = clientGuard?.AdmitQuery(request.Caller, copy) ?? copy;
         }
 
         try

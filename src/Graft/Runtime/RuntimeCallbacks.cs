@@ -5,6 +5,11 @@ namespace Graft;
 /// <summary>The callbacks through which a <see cref="NodeRuntime"/> notifies the layers above it.</summary>
 internal sealed class RuntimeCallbacks
 {
+#pragma warning disable MA0046 // An event only because subscribing must be thread-safe.
+    /// <inheritdoc cref="NodeSeams.GroupDeleted"/>
+    internal event Action<GroupId>? GroupDeleted;
+#pragma warning restore MA0046
+
     /// <summary>Publishes events to the application.</summary>
     internal EventBroadcaster Broadcaster { get; } = new();
 
@@ -17,6 +22,9 @@ internal sealed class RuntimeCallbacks
     /// <summary>Serves <see cref="Network.CallMethod.Activity"/>; null unless the node is a server.</summary>
     internal Func<ReadOnlyMemory<byte>, byte[]>? ServeActivity { get; set; }
 
+    /// <summary>Serves <see cref="Network.CallMethod.Databases"/>; null unless the node is a server.</summary>
+    internal Func<Network.CallRequest, CancellationToken, Task<WriteResult>>? ServeDatabases { get; set; }
+
     /// <summary>Returns whether this node must not become a voter of a group yet. Called by that group.</summary>
     internal Func<GroupId, bool>? DeclinesPromotion { get; set; }
 
@@ -28,4 +36,6 @@ internal sealed class RuntimeCallbacks
 
     /// <summary>Called when the node has failed permanently and must stop communicating.</summary>
     internal Action? Failed { get; set; }
+
+    internal void OnGroupDeleted(GroupId group) => GroupDeleted?.Invoke(group);
 }

@@ -1,0 +1,31 @@
+using Graft.Consensus;
+
+namespace Graft;
+
+/// <summary>The names and IDs of named groups (docs/internals/node.md, G9). All replicas must agree on them.</summary>
+internal static class GroupNames
+{
+    /// <summary>The maximum number of names in use at one time.</summary>
+    internal const int CountMax = 200;
+
+    internal const int LengthMax = 128;
+
+    // Far above the IDs that applications count up from 2, and still exact as a JavaScript number.
+    private const ulong IdBase = 1UL << 52;
+    private const ulong EpochsMax = 4096;
+
+    internal static StringComparer Comparer => StringComparer.OrdinalIgnoreCase;
+
+    internal static bool IsValid(string name) =>
+        name.Length is > 0 and <= LengthMax
+        && char.IsAsciiLetterOrDigit(name[0])
+        && name.All(static each => char.IsAsciiLetterOrDigit(each) || each is '_' or '-' or '.');
+
+    /// <summary>Whether an ID is in the range from which the cluster assigns IDs to named groups.</summary>
+    internal static bool IsAssigned(GroupId id) => id.Value is >= IdBase and < IdBase + (EpochsMax << 32);
+
+    /// <summary>Returns the <see cref="Epoch.Number"/> in which an ID was assigned.</summary>
+    internal static uint EpochOf(GroupId id) => (uint)((id.Value - IdBase) >> 32);
+
+    internal static GroupId FirstIdOf(Epoch epoch) => new(IdBase + ((ulong)epoch.Number << 32) + 1);
+}
