@@ -185,6 +185,19 @@ public sealed class FileDisk : IDisk
         }
     }
 
+    /// <summary>Deletes a directory, if it is empty and can be deleted. Does not fsync the parent.</summary>
+    internal void TryDeleteDirectory(string directory)
+    {
+        try
+        {
+            Directory.Delete(Resolve(directory));
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The directory is missing or still in use.
+        }
+    }
+
     /// <inheritdoc/>
     /// <remarks>
     /// Does nothing on Windows, which has no such call. Directory entries rely on the file system's journal there.

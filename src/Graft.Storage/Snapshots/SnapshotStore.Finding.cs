@@ -205,6 +205,13 @@ public sealed partial class SnapshotStore
                 name => !_pins.ContainsKey($"{directory}/{name}") && !_claims.Contains($"{directory}/{name}"),
                 warnings: null
             );
+
+            // Every start reads all snapshot directories. A writer may be about to create a file in this one.
+            if (!_claims.Any(claim => claim.StartsWith($"{directory}/", StringComparison.Ordinal)))
+            {
+                _durable.Remove(group);
+                (_disk as FileDisk)?.TryDeleteDirectory(directory);
+            }
         }
     }
 

@@ -27,6 +27,9 @@ internal interface IApplierHost
     /// </param>
     void GroupCreated(GroupId group, Membership members, LogIndex at);
 
+    /// <summary>Called when the named groups change, and at each start. A rebuild repeats older revisions.</summary>
+    void NamesChanged(GroupNameTable names) { }
+
     /// <summary>Called when the applier has stopped because of an invariant violation.</summary>
     void ApplierFailed(Exception bug);
 

@@ -12,6 +12,9 @@ namespace Graft;
 /// <remarks>The <see cref="Applier"/> orders the calls and commits.</remarks>
 internal sealed class SystemApplier
 {
+    // A node keeps the cached responses of all its databases in memory.
+    private const long NamedAnswerBytesMax = 2 << 20;
+
     private readonly MachineContext _context;
     private readonly IStateMachine _machine;
     private readonly IApplierHost _host;
@@ -21,10 +24,11 @@ internal sealed class SystemApplier
     internal SystemApplier(MachineContext context, IStateMachine machine, IApplierHost host, ApplyProgress progress)
     {
         (_context, _machine, _host, _progress) = (context, machine, host, progress);
+        State = CreateState();
         Rows = machine is IDiskStateMachine ? new StateRows(State, context) : null;
     }
 
-    internal SystemState State { get; private set; } = new();
+    internal SystemState State { get; private set; }
 
     /// <summary>The rows that store the system state, or null if the state is in memory.</summary>
     internal StateRows? Rows { get; private set; }
@@ -69,7 +73,7 @@ internal sealed class SystemApplier
     internal void Reset(bool isRepair)
     {
         SkippedEntrySet skips = State.Skips;
-        State = new SystemState();
+        State = CreateState();
         if (isRepair)
         {
             // An earlier process may have skipped entries that follow the snapshot.
@@ -169,6 +173,8 @@ internal sealed class SystemApplier
                 }
 
                 break;
+            case NameCommand.Form:
+                return ChangeNames(outcome, envelope.WallTicks, command);
             default:
                 if (State.Addresses.TryRecord(command, out NodeId node, out string address))
                 {
@@ -230,6 +236,49 @@ internal sealed class SystemApplier
         {
             _host.GroupCreated(group, members, LogIndex.Zero);
         }
+
+        if (State.Groups.Names is { Revision: > 0 } names)
+        {
+            _host.NamesChanged(names);
+            foreach (NamedGroup group in names.Live)
+            {
+                _host.GroupCreated(group.Id, group.Members, LogIndex.Zero);
+            }
+        }
+    }
+
+    private SystemState CreateState() =>
+        GroupNames.IsAssigned(_context.Group) && _machine is IExecutingStateMachine
+            ? new SystemState { Sessions = { Budget = NamedAnswerBytesMax } }
+            : new SystemState();
+
+    private EntryOutcome ChangeNames(EntryOutcome outcome, long wallTicks, ReadOnlySpan<byte> command)
+    {
+        GroupNameTable before = State.Groups.Names;
+        if (
+            _context.Group != GroupRegistry.First
+            || !State.Groups.TryChangeNames(command, wallTicks, out GroupCreation? creation)
+        )
+        {
+            return outcome with { Refusal = RejectReason.Malformed };
+        }
+
+        if (State.Groups.Names is var names && names != before)
+        {
+            // The snapshot format with names implies bound sessions, which every member now supports.
+            StartBinding();
+            Rows?.MarkChanged(new StateKey(StateRowKind.GroupNames));
+            _host.NamesChanged(names);
+            if (creation is { Id: var id })
+            {
+                _host.GroupCreated(id, names.Find(id)!.Members, outcome.Index);
+            }
+        }
+
+        return outcome with
+        {
+            Answer = creation?.Encode(),
+        };
     }
 
     private void ReportSkip(LogIndex index, LogIndex skipped)
@@ -261,13 +310,18 @@ internal sealed class SystemApplier
         }
     }
 
-    private LogIndex Bind(EntryId entry, ulong owner)
+    private void StartBinding()
     {
         if (!State.BindsSessions)
         {
             State.BindsSessions = true;
             Rows?.MarkChanged(new StateKey(StateRowKind.BindsSessions));
         }
+    }
+
+    private LogIndex Bind(EntryId entry, ulong owner)
+    {
+        StartBinding();
 
         // An ID contains only 32 bits of the index, so a very old session may have the same one. The stride is odd, so
         // it reaches every ID, and large, so it doesn't take the ID of one of the next entries.

@@ -101,13 +101,9 @@ internal sealed class BackupWriter(NodeRuntime runtime, bool allowStale, TimeSpa
             .AllGroups()
             .Where(static group => group.View is { Removed: null, Membership.Members.IsEmpty: false })
             .Select(static group => group.Id);
-        HashSet<GroupId> deleted =
-        [
-            .. state.Groups.Groups.Where(static row => row.Value.Members.IsEmpty).Select(static row => row.Key),
-        ];
         return state
-            .Groups.Groups.Keys.Union(running)
-            .Where(id => id != GroupRegistry.First && !deleted.Contains(id) && !runtime.IsDeleted(id))
+            .Groups.Live.Union(running)
+            .Where(id => id != GroupRegistry.First && !state.Groups.IsDeleted(id) && !runtime.IsDeleted(id))
             .Order();
     }
 

@@ -58,6 +58,7 @@ public static class EntryText
             WriteForm.SkipEntry when SkipCommand.TryRead(command.Span, out LogIndex skipped) => $"skip entry {skipped}",
             VersionCommand.Form when VersionCommand.TryRead(command.Span) is { } activation =>
                 $"activate state machine version {activation.Version}",
+            NameCommand.Form when NameCommand.TryRead(command.Span) is { } change => change.ToString(),
             _ => envelope.Form.ToString(),
         };
     }

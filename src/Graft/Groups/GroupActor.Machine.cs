@@ -77,6 +77,8 @@ internal sealed partial class GroupActor : IApplierHost
     void IApplierHost.GroupCreated(GroupId group, Membership members, LogIndex at) =>
         _inbox.Post(_ => _announcer.Record(group, members, at));
 
+    void IApplierHost.NamesChanged(GroupNameTable names) => _inbox.Post(_ => _announcer.Publish(names));
+
     void IApplierHost.DigestBegun(LogIndex entry, IStateDigest digest) =>
         _inbox.Post(_ => _comparison.Compute(entry, digest), digest.Dispose);
 

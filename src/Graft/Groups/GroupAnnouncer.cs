@@ -49,6 +49,9 @@ internal sealed class GroupAnnouncer(
         _pending[group] = (members, isKnown ? LogIndex.Min(known.At, at) : at);
     }
 
+    /// <summary>Delivers names at once: they start no group, and stale reads need them without a quorum.</summary>
+    internal void Publish(GroupNameTable names) => services.NamesChanged?.Invoke(names);
+
     /// <summary>
     /// Delivers the pending notifications. Runs at the end of a turn, so that the applied index is updated first.
     /// </summary>

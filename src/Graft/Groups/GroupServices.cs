@@ -78,6 +78,9 @@ internal sealed record GroupServices
     /// </summary>
     internal Action<GroupId, Membership, LogIndex, bool>? GroupCreated { get; init; }
 
+    /// <inheritdoc cref="IApplierHost.NamesChanged"/>
+    internal Action<GroupNameTable>? NamesChanged { get; init; }
+
     /// <summary>Called when the log records a node's address. An empty string removes the address.</summary>
     internal Action<NodeId, string>? AddressLearned { get; init; }
 

@@ -30,7 +30,7 @@ internal sealed class ProposalValidator(
     private RejectedException? FindRejection(PendingWrite write, Instant now) =>
         write.Form == WriteForm.SkipEntry && poison.ValidateSkip(write.Command.Span) is { } reason
             ? new RejectedException(RejectReason.SkipRefused, reason)
-        : write.Form == WriteForm.CreateGroup && !members.ArePresent(write.Command)
+        : ListsOutdatedMembers(write)
             ? new RejectedException(
                 RejectReason.MembersRefused,
                 $"The members of {group} changed after they were listed for the new group. Retry the request."
@@ -58,6 +58,15 @@ internal sealed class ProposalValidator(
     private static bool Contains(List<PendingWrite> writes, WritePair pair) =>
         writes.Exists(each => each.Options.Pair == pair);
 
+    private bool ListsOutdatedMembers(PendingWrite write) =>
+        write.Form switch
+        {
+            WriteForm.CreateGroup => !members.ArePresent(write.Command),
+            NameCommand.Form => NameCommand.TryRead(write.Command.Span) is { Group: { } named }
+                && !members.ArePresent(GroupRegistry.Encode(default, named.Members)),
+            _ => false,
+        };
+
     private RejectedException RejectForSpace(Instant now)
     {
         space.Demand(DiskPressure.Urgent, now);
@@ -80,7 +89,8 @@ internal sealed class ProposalValidator(
         {
             WriteForm.Command => applier.HasRoomFor(write.Command, log.IsDiskFull),
             WriteForm.OpenSession or WriteForm.CloseSession or WriteForm.KeepAlive => true,
-            WriteForm.Fence or WriteForm.SkipEntry => true,
+            WriteForm.Fence or WriteForm.SkipEntry or WriteForm.DeleteGroup => true,
+            NameCommand.Form when NameCommand.TryRead(write.Command.Span) is { Group: null } => true,
             _ => !log.IsDiskFull,
         };
 }

@@ -21,6 +21,8 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
     // This node's sessions, one for each group with forwarded writes.
     private readonly ConcurrentDictionary<GroupId, WriteSession> _sessions = new();
 
+    internal void Forget(GroupId deleted) => _sessions.TryRemove(deleted, out _);
+
     /// <summary>Sends a write to the leader, retrying until the outcome is known or the deadline passes.</summary>
     /// <param name="group">The group, which supplies the current leader for each attempt.</param>
     /// <param name="write">The write. The forwarder takes over the group actor's reference.</param>

@@ -32,6 +32,8 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
 
     internal required DependentGroupGuard Dependent { private get; init; }
 
+    internal required Func<bool> HasNamedGroups { private get; init; }
+
     /// <summary>Serves a request with <see cref="MembersRequest.AllGroups"/> on the default group's leader.</summary>
     internal Func<GroupActor, MembersRequest, TimeSpan, Task<WriteResult>>? ChangeAllGroups { private get; set; }
 
@@ -141,15 +143,30 @@ internal sealed class LeaderRequests(Forwarder forwarder, Endpoint endpoint, Nod
 
     private async Task<WriteResult> PlanAsync(GroupActor group, MembersRequest request, TimeSpan left)
     {
-        MembersPlan plan = await Dependent.PlanAsync(group, request, left);
+        MembersPlan plan = await CheckAsync(group, request, left);
         return new WriteResult(plan.Now.Index, plan.Encode());
+    }
+
+    // A witness has no registry, so it might never learn which groups count on its vote.
+    private async Task<MembersPlan> CheckAsync(GroupActor group, MembersRequest request, TimeSpan left)
+    {
+        MembersPlan plan = await Dependent.PlanAsync(group, request, left);
+        return request.Change.Edits.Any(static edit => edit.Verb == MembershipVerb.AddWitness) && HasNamedGroups()
+            ? plan with
+            {
+                After = plan.Now.Membership,
+                Refusal = MembershipRefusal.TooManyWitnesses,
+                Why = "A cluster with named databases can't have a witness. Add the node as a full member instead.",
+                Warnings = [],
+            }
+            : plan;
     }
 
     /// <summary>Changes the members of one group, which this node must lead.</summary>
     internal async Task<WriteResult> ChangeAsync(GroupActor group, MembersRequest request, TimeSpan left)
     {
         Instant deadline = clock.Now + left;
-        MembersPlan plan = await Dependent.PlanAsync(group, request, left);
+        MembersPlan plan = await CheckAsync(group, request, left);
         if (plan.IsRefused)
         {
             throw plan.ToException();

@@ -131,6 +131,7 @@ internal sealed class GroupJoins
             return;
         }
 
+        Array.ForEach([.. _tried.Keys.Where(_runtime.IsDeleted)], deleted => _tried.Remove(deleted));
         GroupActor[] next =
         [
             .. _runtime.FindUnjoined().OrderBy(group => _tried.GetValueOrDefault(group.Id)).Take(ConcurrentJoinsMax),

@@ -38,36 +38,99 @@ internal sealed class GroupRequests(
             return group;
         }
 
-        GraftGroup first = groupOf(GraftNode.DefaultGroup);
+        Instant deadline = DeadlineOf(timeout);
+        await RegisterAsync(id.ToString(), TryAsync, deadline, cancellation);
+        return group;
+
+        async Task<WriteResult?> TryAsync(MembersView members)
+        {
+            if (await checkHosts(id, members.Membership, cancellation) is not { } reason)
+            {
+                return members.IsChanging
+                    ? null
+                    : await TryCreateAsync(
+                        WriteForm.CreateGroup,
+                        GroupRegistry.Encode(id, members.Membership),
+                        LeftUntil(deadline),
+                        cancellation
+                    );
+            }
+
+            if (LeftUntil(deadline) <= HostsPause * 2)
+            {
+                throw new RejectedException(RejectReason.NoQuorum, $"{id} can't be created yet. {reason}");
+            }
+
+            await Task.Delay(HostsPause - Pause, runtime.Clock.Time, cancellation);
+            return null;
+        }
+    }
+
+    /// <summary>Registers a name. The group starts when the registration is applied.</summary>
+    internal async Task<GroupCreation> CreateAsync(NamedGroup group, TimeSpan timeout, CancellationToken cancellation)
+    {
+        CallerContext.Leave();
         Instant deadline = DeadlineOf(timeout);
         while (true)
         {
-            MembersView members = await first.Roster.ListAsync(LeftUntil(deadline), cancellation);
-            if (await checkHosts(id, members.Membership, cancellation) is { } reason)
+            WriteResult result = await RegisterAsync(group.Name, TryAsync, deadline, cancellation);
+            await WaitForRegistryAsync();
+            if (!result.Answer.IsEmpty)
             {
-                if (LeftUntil(deadline) <= HostsPause * 2)
-                {
-                    throw new RejectedException(RejectReason.NoQuorum, $"{id} can't be created yet. {reason}");
-                }
-
-                await Task.Delay(HostsPause, runtime.Clock.Time, cancellation);
-                continue;
+                return GroupCreation.Read(result.Answer.Span);
             }
+        }
 
-            if (
-                !members.IsChanging
-                && await TryCreateAsync(id, members.Membership, LeftUntil(deadline), cancellation) is { } created
-            )
+        async Task<WriteResult?> TryAsync(MembersView members)
+        {
+            var command = new NameCommand(
+                NameAction.Create,
+                runtime.Registry.LastId,
+                group with
+                {
+                    Members = members.Membership,
+                }
+            );
+            return members.IsChanging
+                ? null
+                : await TryCreateAsync(NameCommand.Form, command.Encode(), LeftUntil(deadline), cancellation);
+        }
+    }
+
+    /// <summary>Deletes a named group or releases its name, and waits until this node has applied that.</summary>
+    internal async Task ChangeAsync(NameCommand command, TimeSpan timeout, CancellationToken cancellation)
+    {
+        CallerContext.Leave();
+        await WriteAsync(NameCommand.Form, command.Encode(), timeout, cancellation);
+        await WaitForRegistryAsync();
+    }
+
+    // The applier reports names through the actor's inbox, so a later request is served after they are published.
+    private async Task WaitForRegistryAsync() => await runtime.Find(GraftNode.DefaultGroup)!.DescribeAsync();
+
+    // Repeats an attempt with the current members until it is committed, and waits until this node has applied it.
+    private async Task<WriteResult> RegisterAsync(
+        string name,
+        Func<MembersView, Task<WriteResult?>> attempt,
+        Instant deadline,
+        CancellationToken cancellation
+    )
+    {
+        GraftGroup first = groupOf(GraftNode.DefaultGroup);
+        while (true)
+        {
+            MembersView members = await first.Roster.ListAsync(LeftUntil(deadline), cancellation);
+            if (await attempt(members) is { } created)
             {
-                await first.WaitAsync(ReadConsistency.AtLeast(created), LeftUntil(deadline), cancellation);
-                return group;
+                await first.WaitAsync(ReadConsistency.AtLeast(created.Index), LeftUntil(deadline), cancellation);
+                return created;
             }
 
             if (runtime.Clock.Now >= deadline)
             {
                 throw new RejectedException(
                     RejectReason.TimedOut,
-                    $"Timed out creating {id}: the membership of {GraftNode.DefaultGroup} kept changing. "
+                    $"Timed out creating {name}: the membership of {GraftNode.DefaultGroup} kept changing. "
                         + $"Wait for the change at index {members.Index} to complete, then retry."
                 );
             }
@@ -88,16 +151,7 @@ internal sealed class GroupRequests(
             );
         }
 
-        GroupActor first = runtime.FindOrCreate(GraftNode.DefaultGroup)!;
-        Instant deadline = DeadlineOf(timeout);
-        WriteResult deleted = await first.WriteAsync(
-            WriteForm.DeleteGroup,
-            GroupRegistry.Encode(id),
-            new WriteOptions { Timeout = LeftUntil(deadline) },
-            cancellation
-        );
-        await groupOf(GraftNode.DefaultGroup)
-            .WaitAsync(ReadConsistency.AtLeast(deleted.Index), LeftUntil(deadline), cancellation);
+        await WriteAsync(WriteForm.DeleteGroup, GroupRegistry.Encode(id), timeout, cancellation);
 
         // The group is stopped by a separate work item, which follows immediately.
         while (!runtime.IsDeleted(id))
@@ -116,16 +170,34 @@ internal sealed class GroupRequests(
         CancellationToken cancellation
     )
     {
-        while (await TryCreateAsync(id, first.View.Membership, timeout, cancellation) is null)
+        while (
+            await TryCreateAsync(
+                WriteForm.CreateGroup,
+                GroupRegistry.Encode(id, first.View.Membership),
+                timeout,
+                cancellation
+            )
+                is null
+        )
         {
             await Task.Delay(Pause, runtime.Clock.Time, cancellation);
         }
     }
 
+    private async Task WriteAsync(WriteForm form, byte[] command, TimeSpan timeout, CancellationToken cancellation)
+    {
+        GroupActor first = runtime.FindOrCreate(GraftNode.DefaultGroup)!;
+        Instant deadline = DeadlineOf(timeout);
+        var options = new WriteOptions { Timeout = LeftUntil(deadline) };
+        WriteResult written = await first.WriteAsync(form, command, options, cancellation);
+        await groupOf(GraftNode.DefaultGroup)
+            .WaitAsync(ReadConsistency.AtLeast(written.Index), LeftUntil(deadline), cancellation);
+    }
+
     // Returns null if the members have changed since they were listed. The leader checks this when appending the entry.
-    private async Task<LogIndex?> TryCreateAsync(
-        GroupId id,
-        Membership members,
+    private async Task<WriteResult?> TryCreateAsync(
+        WriteForm form,
+        byte[] command,
         TimeSpan timeout,
         CancellationToken cancellation
     )
@@ -133,13 +205,7 @@ internal sealed class GroupRequests(
         GroupActor first = runtime.FindOrCreate(GraftNode.DefaultGroup)!;
         try
         {
-            WriteResult result = await first.WriteAsync(
-                WriteForm.CreateGroup,
-                GroupRegistry.Encode(id, members),
-                new WriteOptions { Timeout = timeout },
-                cancellation
-            );
-            return result.Index;
+            return await first.WriteAsync(form, command, new WriteOptions { Timeout = timeout }, cancellation);
         }
         catch (RejectedException outdated) when (outdated.Reason == RejectReason.MembersRefused)
         {

@@ -29,6 +29,8 @@ internal sealed class NodeAddresses(
 
     private NodeId Self => runtime.Identity.Node;
 
+    internal void Forget(GroupId deleted) => _announced.TryRemove(deleted, out _);
+
     /// <summary>
     /// Handles a node's address from a group's log. An empty address means that the node was removed.
     /// </summary>

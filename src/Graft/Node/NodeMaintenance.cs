@@ -28,6 +28,7 @@ internal sealed class NodeMaintenance(
     internal static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(1);
 
     private readonly VersionActivation _versions = new(runtime, network.Endpoint, stopping);
+    private readonly HeldNames _heldNames = new(runtime, network.Endpoint, requests, stopping);
     private Task _settling = Task.CompletedTask;
     private Task _confirming = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
@@ -82,6 +83,7 @@ internal sealed class NodeMaintenance(
         await runtime.RunUntilStopAsync(MaintainAsync);
         await claiming;
         await _versions.Round;
+        await _heldNames.Round;
         await membership.Round;
         await Unlisted.Round;
         await creating;
@@ -107,6 +109,12 @@ internal sealed class NodeMaintenance(
             network.LinkVoters();
             removals.ForgetOutdated();
             joins.JoinCreated();
+            if (runtime.Registry.Revision > 0)
+            {
+                runtime.EraseDeleted();
+                _heldNames.Poll();
+            }
+
             membership.Poll();
             Unlisted.Poll();
             await search.PollAsync();

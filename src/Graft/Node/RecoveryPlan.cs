@@ -26,27 +26,15 @@ public sealed class RecoveryPlan
                 .OrderBy(static group => (group.Key != GroupRegistry.First, group.Key))
                 .Select(Rank),
         ];
-        IReadOnlyDictionary<GroupId, Membership> registered = (all[0].Source.Registry ?? new GroupRegistry()).Groups;
+        GroupRegistry registry = all[0].Source.Registry ?? new GroupRegistry();
+        Names = registry.Names;
 
         // A lagging survivor may still have a deleted group, and a witness has no data to recover.
-        Groups =
-        [
-            all[0],
-            .. all.Skip(1)
-                .Where(group =>
-                    registered.GetValueOrDefault(group.Id) is not { Members.IsEmpty: true } && group.Source.HasData
-                ),
-        ];
+        Groups = [all[0], .. all.Skip(1).Where(group => !registry.IsDeleted(group.Id) && group.Source.HasData)];
         Sources = [.. Groups.Select(static group => group.Source.State)];
         GroupId[] recovered = [.. Groups.Skip(1).Select(static group => group.Id)];
-        LostGroups =
-        [
-            .. registered
-                .Where(static row => !row.Value.Members.IsEmpty)
-                .Select(static row => row.Key)
-                .Except(recovered),
-        ];
-        UnregisteredGroups = [.. recovered.Except(registered.Keys)];
+        LostGroups = [.. registry.Live.Except(recovered)];
+        UnregisteredGroups = [.. recovered.Except(registry.Live)];
         LostMembers =
         [
             .. Sources
@@ -85,6 +73,9 @@ public sealed class RecoveryPlan
 
     /// <summary>Gets a message for each survivor that may lack the disk space for a snapshot of every group.</summary>
     public ImmutableArray<string> Warnings => [.. Space.Select(static each => each.Warning).OfType<string>()];
+
+    /// <summary>The named groups after the recovery.</summary>
+    internal GroupNameTable Names { get; }
 
     internal ImmutableArray<RecoverySpace> Space { get; }
 

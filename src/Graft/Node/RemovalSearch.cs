@@ -27,6 +27,7 @@ internal sealed class RemovalSearch(
     /// </summary>
     internal async Task PollAsync()
     {
+        _leaderless.RemoveWhere(runtime.IsDeleted);
         foreach (GroupActor group in runtime.AllGroups())
         {
             GroupView view = group.View;

@@ -37,12 +37,7 @@ internal static class StoredGroups
                     )
                 )
                 {
-                    _ = envelope.Form switch
-                    {
-                        WriteForm.CreateGroup => state.Groups.TryRecord(command.Span, out _, out _),
-                        WriteForm.DeleteGroup => state.Groups.TryDelete(command.Span, out _),
-                        _ => false,
-                    };
+                    state.Groups.Replay(envelope, command.Span);
                 }
             }
         }

@@ -7,7 +7,8 @@ namespace Graft;
 /// Thread-safe.
 /// </summary>
 /// <param name="mayLack">Whether the log is corrupt, so that entire groups may be missing from it.</param>
-internal sealed class GroupCatalog(bool mayLack)
+/// <param name="logged">The groups that the log contains at startup.</param>
+internal sealed class GroupCatalog(bool mayLack, IEnumerable<GroupId> logged)
 {
     private readonly Lock _gate = new();
 
@@ -28,7 +29,64 @@ internal sealed class GroupCatalog(bool mayLack)
 
     // Groups that the corrupt log may have contained.
     private readonly SortedSet<GroupId> _lost = [];
+
+    // Groups that may have data on this node. A range of tombstones is too large to enumerate, so these are checked.
+    private readonly SortedSet<GroupId> _stored = [.. logged];
+    private readonly SortedSet<GroupId> _erasing = [];
     private bool _mayLack = mayLack;
+    private volatile GroupNameTable _names = GroupNameTable.Empty;
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    internal GroupNameTable Names => _names;
+
+    /// <summary>Completes at the next <see cref="Signal"/>.</summary>
+    internal Task Changed => Volatile.Read(ref _changed).Task;
+
+    internal void Signal() =>
+        Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+    /// <summary>Records the named groups, unless a later revision is known.</summary>
+    internal void RecordNames(GroupNameTable names)
+    {
+        lock (_gate)
+        {
+            if (names.Revision > _names.Revision)
+            {
+                foreach (NamedGroup deleted in _names.Live.Where(group => names.IsDeleted(group.Id)))
+                {
+                    _created.Remove(deleted.Id);
+                    _older.Remove(deleted.Id);
+                }
+
+                _names = names;
+            }
+        }
+    }
+
+    internal void RecordStored(params GroupId[] ids)
+    {
+        lock (_gate)
+        {
+            _stored.UnionWith(ids);
+        }
+    }
+
+    /// <summary>Returns the deleted named groups that may still have data on this node.</summary>
+    internal GroupId[] ListUnerased()
+    {
+        lock (_gate)
+        {
+            return _names.Revision == 0 ? [] : [.. _stored.Where(_names.IsDeleted)];
+        }
+    }
+
+    internal bool IsErased(GroupId id)
+    {
+        lock (_gate)
+        {
+            return _names.IsDeleted(id) && !_stored.Contains(id);
+        }
+    }
 
     /// <summary>
     /// Records a group's initial members from the default group's log. An empty membership means that the group was
@@ -69,13 +127,25 @@ internal sealed class GroupCatalog(bool mayLack)
         }
     }
 
-    /// <returns>False if the deletion was already known.</returns>
-    internal bool RecordDeleted(GroupId id)
+    /// <summary>Records a deletion. If the result is true, erase the data and call <see cref="EndErasing"/>.</summary>
+    internal bool BeginErasing(GroupId id)
     {
         lock (_gate)
         {
             _older.Remove(id);
-            return _deleted.Add(id);
+            return (_names.IsDeleted(id) ? _stored.Contains(id) : _deleted.Add(id)) && _erasing.Add(id);
+        }
+    }
+
+    internal void EndErasing(GroupId id, bool isErased)
+    {
+        lock (_gate)
+        {
+            _erasing.Remove(id);
+            if (isErased)
+            {
+                _stored.Remove(id);
+            }
         }
     }
 
@@ -83,7 +153,7 @@ internal sealed class GroupCatalog(bool mayLack)
     {
         lock (_gate)
         {
-            return _deleted.Contains(id);
+            return _deleted.Contains(id) || _names.IsDeleted(id);
         }
     }
 
@@ -91,7 +161,7 @@ internal sealed class GroupCatalog(bool mayLack)
     {
         lock (_gate)
         {
-            return _deletionLogged.Contains(id);
+            return _deletionLogged.Contains(id) || _names.IsDeleted(id);
         }
     }
 

@@ -120,6 +120,45 @@ internal sealed partial class NodeRuntime
         }
     }
 
+    /// <summary>Whether a deleted named group has durably left this node's log.</summary>
+    internal bool IsErased(GroupId id) => _catalog.IsErased(id);
+
+    /// <summary>Stops and erases the deleted named groups, including those for which the disk was too full.</summary>
+    internal void EraseDeleted()
+    {
+        // Wait for any creation that began before the deletion was known.
+        lock (_creationGate)
+        {
+            Array.ForEach(_catalog.ListUnerased(), Delete);
+        }
+    }
+
+    private void OnNamesChanged(GroupNameTable names)
+    {
+        bool isFirst = Registry.Revision == 0;
+        _catalog.RecordNames(names);
+        _catalog.Signal();
+        Scheduler.Post(new Ending(EraseDeleted));
+        if (isFirst)
+        {
+            Lane.Post(FindLeftovers);
+        }
+    }
+
+    // An earlier process may have stopped after it had removed a group from the log.
+    private void FindLeftovers()
+    {
+        try
+        {
+            _catalog.RecordStored([.. Snapshots.ListGroups(), .. _seams.ListStoredGroups?.Invoke() ?? []]);
+            Scheduler.Post(new Ending(EraseDeleted));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            Events?.Noted(GroupRegistry.First, $"The files of deleted groups could not be listed. {failure.Message}");
+        }
+    }
+
     private void Delete(GroupId id)
     {
         GroupActor? group;
@@ -127,7 +166,7 @@ internal sealed partial class NodeRuntime
         // Wait for any creation of the group that is in progress.
         lock (_creationGate)
         {
-            if (!_catalog.RecordDeleted(id))
+            if (!_catalog.BeginErasing(id))
             {
                 return;
             }
@@ -169,7 +208,8 @@ internal sealed partial class NodeRuntime
                 _services!.Queue.Submit(removal, new RemovalCompletion(removed));
                 if (!await removed.Task)
                 {
-                    // The disk is full or has failed. The deletion is retried at the next start.
+                    // The disk is full or has failed. The deletion is retried, at the latest at the next start.
+                    _catalog.EndErasing(id, isErased: false);
                     return;
                 }
             }
@@ -192,13 +232,14 @@ internal sealed partial class NodeRuntime
     {
         try
         {
+            _seams.Disk.DeleteIfExists(ExecutionCrashMarker.PathOf(id));
+            _seams.Disk.DeleteIfExists(ApplyCrashMarker.PathOf(id));
+            _seams.Disk.DeleteIfExists(DivergenceMarker.PathOf(id));
             Snapshots.Remove(id);
-            if (_seams.Disk.FileExists(ExecutionCrashMarker.PathOf(id)))
-            {
-                _seams.Disk.Delete(ExecutionCrashMarker.PathOf(id));
-            }
+            Callbacks.OnGroupDeleted(id);
+            _seams.GroupDeleted?.Invoke(id);
         }
-        catch (DiskException failure)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             Events?.Noted(
                 id,
@@ -206,6 +247,9 @@ internal sealed partial class NodeRuntime
                     + $"The node will retry at the next start. {failure.Message}"
             );
         }
+
+        _catalog.EndErasing(id, isErased: true);
+        _catalog.Signal();
     }
 
     private sealed class RemovalCompletion(TaskCompletionSource<bool> removed) : ILogCompletion

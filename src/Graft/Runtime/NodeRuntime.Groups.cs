@@ -10,6 +10,12 @@ internal sealed partial class NodeRuntime
 {
     private readonly GroupCatalog _catalog;
 
+    /// <summary>The named groups, as far as this node has applied the default group's log.</summary>
+    internal GroupNameTable Registry => _catalog.Names;
+
+    /// <summary>Completes when the <see cref="Registry"/> changes, or a group starts or has been erased.</summary>
+    internal Task GroupsChanged => _catalog.Changed;
+
     /// <summary>The total size of the entries that the groups currently hold in memory.</summary>
     internal long EntryMemoryBytes => _services?.Memory.Bytes ?? 0;
 
@@ -84,6 +90,11 @@ internal sealed partial class NodeRuntime
     // when the group was created must still start the group.
     private void OnGroupCreated(GroupId id, Membership members, LogIndex at, bool isLeading)
     {
+        if (Registry.IsDeleted(id))
+        {
+            return;
+        }
+
         _catalog.RecordCreated(id, members, at);
         if (members.Members.IsEmpty)
         {
@@ -197,6 +208,8 @@ internal sealed partial class NodeRuntime
             group.Start(restore, ReferenceEquals(state.Lost, Unknown) ? Unknown : null);
         }
 
+        _catalog.RecordStored(id);
+        _catalog.Signal();
         if (_failed.Task.IsCompleted)
         {
             // The node has already stopped the groups that existed when it failed.

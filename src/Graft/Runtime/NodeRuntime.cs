@@ -52,7 +52,7 @@ internal sealed partial class NodeRuntime : INodeFailure
         Meters = new NodeMeters(identity.Node, seams.Meters);
         NodeGauges.AddTo(Meters, AllGroups);
         _notes.AddRange(log.Recovery.Notes);
-        _catalog = new GroupCatalog(log.Recovery.MayLackGroups);
+        _catalog = new GroupCatalog(log.Recovery.MayLackGroups, log.Recovery.Groups.Select(static each => each.Id));
         if (!Clock.CountsSuspend)
         {
             _notes.Add(
@@ -315,6 +315,7 @@ internal sealed partial class NodeRuntime : INodeFailure
             Removed = removal => Callbacks.Removed?.Invoke(removal),
             EpochRisen = () => Callbacks.EpochAdvanced?.Invoke(),
             GroupCreated = OnGroupCreated,
+            NamesChanged = OnNamesChanged,
         };
 
         // Hold the lock, because groups that have already started may refer to others that haven't been added yet.

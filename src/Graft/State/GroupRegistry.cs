@@ -33,10 +33,22 @@ internal sealed class GroupRegistry
     private readonly SortedDictionary<GroupId, Membership> _groups = [];
     private int _deleted;
 
-    /// <summary>The initial members of each group. Empty if the group was deleted.</summary>
+    /// <summary>The initial members of each group without a name. Empty if the group was deleted.</summary>
     internal IReadOnlyDictionary<GroupId, Membership> Groups => _groups;
 
-    internal int Size => 4 + _groups.Sum(static row => RowHeaderSize + MembershipCodec.GetSize(row.Value));
+    internal GroupNameTable Names { get; private set; } = GroupNameTable.Empty;
+
+    /// <inheritdoc cref="GroupNameTable.All"/>
+    internal IReadOnlyCollection<NamedGroup> Named => Names.All;
+
+    /// <summary>The groups that exist, with or without a name.</summary>
+    internal IEnumerable<GroupId> Live =>
+        _groups.Keys.Where(id => !IsDeleted(id)).Concat(Names.Live.Select(static group => group.Id));
+
+    internal int Size => 4 + Names.Size + _groups.Sum(static row => RowHeaderSize + MembershipCodec.GetSize(row.Value));
+
+    internal bool IsDeleted(GroupId group) =>
+        _groups.GetValueOrDefault(group) is { Members.IsEmpty: true } || Names.IsDeleted(group);
 
     /// <summary>Encodes the command that creates a group: <c>group u64 · MembershipCodec</c>.</summary>
     internal static byte[] Encode(GroupId group, Membership members)
@@ -79,7 +91,7 @@ internal sealed class GroupRegistry
             return false;
         }
 
-        if (_groups.Count - _deleted >= RowsMax || _groups.Count >= IdsMax)
+        if (Names.IsUsed(group) || _groups.Count - _deleted >= RowsMax || _groups.Count >= IdsMax)
         {
             return false;
         }
@@ -104,6 +116,42 @@ internal sealed class GroupRegistry
         return true;
     }
 
+    /// <summary>Applies a <see cref="NameCommand"/>.</summary>
+    /// <returns>False if the command is invalid.</returns>
+    internal bool TryChangeNames(ReadOnlySpan<byte> command, long wallTicks, out GroupCreation? creation)
+    {
+        creation = null;
+        switch (NameCommand.TryRead(command))
+        {
+            case { Group: { } group } create:
+                long ticksMax = (DateTimeOffset.MaxValue - DateTimeOffset.UnixEpoch).Ticks;
+                group = group with
+                {
+                    CreatedAt = DateTimeOffset.UnixEpoch.AddTicks(Math.Clamp(wallTicks, 0, ticksMax)),
+                };
+                (Names, creation) = Names.Create(group, create.Id, _groups.ContainsKey);
+                return true;
+            case { Action: NameAction.Release } release:
+                Names = Names.Release(release.Id);
+                return true;
+            case { } delete when !_groups.ContainsKey(delete.Id):
+                Names = Names.Delete(delete.Id, holdsName: delete.Action == NameAction.DeleteAndHold);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Applies any entry of the default group, for a reader that runs no state machine.</summary>
+    internal void Replay(in EntryEnvelope envelope, ReadOnlySpan<byte> command) =>
+        _ = envelope.Form switch
+        {
+            WriteForm.CreateGroup => TryRecord(command, out _, out _),
+            WriteForm.DeleteGroup => TryDelete(command, out _),
+            NameCommand.Form => TryChangeNames(command, envelope.WallTicks, out _),
+            _ => false,
+        };
+
     /// <summary>
     /// Makes the given groups the live ones, with new initial members, and marks all other groups as deleted.
     /// </summary>
@@ -114,7 +162,14 @@ internal sealed class GroupRegistry
             _groups[group] = Membership.Empty;
         }
 
-        foreach (GroupId group in live)
+        GroupId[] kept = [.. live];
+        foreach (GroupId group in Names.Live.Select(static named => named.Id).Except(kept))
+        {
+            Names = Names.Delete(group, holdsName: false);
+        }
+
+        Names = Names.WithMembers(members);
+        foreach (GroupId group in kept.Where(id => !Names.IsUsed(id)))
         {
             _groups[group] = members;
         }
@@ -128,6 +183,14 @@ internal sealed class GroupRegistry
         bool isRead = TryReadMembers(members, out Membership read, mayBeEmpty: true) && _groups.TryAdd(group, read);
         _deleted += isRead && read.Members.IsEmpty ? 1 : 0;
         return isRead;
+    }
+
+    /// <summary>Restores the named groups.</summary>
+    internal bool TryPutNames(ReadOnlySpan<byte> bytes)
+    {
+        GroupNameTable? names = GroupNameTable.TryRead(bytes);
+        Names = names ?? GroupNameTable.Empty;
+        return names is not null;
     }
 
     internal byte[]? RowOf(GroupId group) =>
@@ -144,6 +207,8 @@ internal sealed class GroupRegistry
             BinaryPrimitives.WriteUInt16LittleEndian(into[8..], (ushort)length);
             into = into[(RowHeaderSize + length)..];
         }
+
+        Names.Encode().CopyTo(into);
     }
 
     /// <summary>Replaces the contents with the output of <see cref="Write"/>. Never throws.</summary>
@@ -175,13 +240,14 @@ internal sealed class GroupRegistry
             bytes = bytes[length..];
         }
 
-        return bytes.IsEmpty && count >= 0;
+        return count >= 0 && TryPutNames(bytes);
     }
 
     private void Clear()
     {
         _groups.Clear();
         _deleted = 0;
+        Names = GroupNameTable.Empty;
     }
 
     private static bool TryReadMembers(ReadOnlySpan<byte> bytes, out Membership members, bool mayBeEmpty = false) =>

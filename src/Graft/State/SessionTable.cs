@@ -40,6 +40,9 @@ internal sealed class SessionTable
     internal const int AnswersMax = WriteSession.SpanMax;
     internal const long AnswerBytesMax = 64 << 20;
 
+    /// <summary>The replicated limit in effect: <see cref="AnswerBytesMax"/>, or less for a named database.</summary>
+    internal long Budget { private get; set; } = AnswerBytesMax;
+
     /// <summary>
     /// The maximum size of a cached response, in bytes. This limits the responses added between two prunes to 256 MiB.
     /// </summary>
@@ -273,7 +276,7 @@ internal sealed class SessionTable
         foreach ((ulong id, ulong sequence, int length) in large.ToArray())
         {
             bytes += length;
-            if (bytes > AnswerBytesMax / 2)
+            if (bytes > Budget / 2)
             {
                 Record(id, sequence, default, isTooLarge: true);
             }
@@ -287,7 +290,7 @@ internal sealed class SessionTable
     internal void Prune()
     {
         using Lock.Scope locked = _gate.EnterScope();
-        if (_answerBytes <= AnswerBytesMax)
+        if (_answerBytes <= Budget)
         {
             return;
         }
@@ -295,7 +298,7 @@ internal sealed class SessionTable
         foreach ((long _, ulong id) in _singles.Concat(_byExpiry))
         {
             Session session = _sessions[id];
-            while (session.AnswerBytes > 0 && _answerBytes > AnswerBytesMax)
+            while (session.AnswerBytes > 0 && _answerBytes > Budget)
             {
                 Forget(session, session.Answers.Items[0].Sequence + 1);
             }

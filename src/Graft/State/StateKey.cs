@@ -38,7 +38,7 @@ internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulo
         key = default;
         if (
             bytes.IsEmpty
-            || bytes[0] is < (byte)StateRowKind.Head or > (byte)StateRowKind.BindsSessions
+            || bytes[0] is < (byte)StateRowKind.Head or > (byte)StateRowKind.GroupNames
             || bytes.Length != LengthOf((StateRowKind)bytes[0])
         )
         {
@@ -56,7 +56,8 @@ internal readonly record struct StateKey(StateRowKind Kind, ulong Owner = 0, ulo
     private static int LengthOf(StateRowKind kind) =>
         kind switch
         {
-            StateRowKind.Head or StateRowKind.MachineVersion or StateRowKind.BindsSessions => 1,
+            StateRowKind.Head or StateRowKind.MachineVersion or StateRowKind.BindsSessions or StateRowKind.GroupNames =>
+                1,
             StateRowKind.Answer => 17,
             _ => 9,
         };

@@ -21,4 +21,6 @@ internal enum StateRowKind : byte
     MachineVersion = 8,
 
     BindsSessions = 9,
+
+    GroupNames = 10,
 }

@@ -22,6 +22,7 @@ namespace Graft;
 /// void      7, index                   1: the entry was void
 /// version   8                          the active state machine version i32; no row for version 0
 /// binding   9                          1: the group has opened a session with an owner
+/// names     10                         the named groups (GroupNameTable)
 /// </code>
 /// </remarks>
 internal sealed class StateRows(SystemState state, MachineContext context)
@@ -78,6 +79,11 @@ internal sealed class StateRows(SystemState state, MachineContext context)
             MarkChanged(new StateKey(StateRowKind.BindsSessions));
         }
 
+        if (state.Groups.Names.Revision > 0)
+        {
+            MarkChanged(new StateKey(StateRowKind.GroupNames));
+        }
+
         state.Sessions.MarkAllChanged(this);
         return Take(applied, replacesRows: true);
     }
@@ -113,6 +119,9 @@ internal sealed class StateRows(SystemState state, MachineContext context)
                     break;
                 case StateRowKind.Group:
                     Require(state.Groups.TryPut(new GroupId(key.Owner), value.Span), key);
+                    break;
+                case StateRowKind.GroupNames:
+                    Require(state.Groups.TryPutNames(value.Span), key);
                     break;
                 case StateRowKind.Skip:
                     state.Skips.Add(new LogIndex(key.Owner));
@@ -176,6 +185,8 @@ internal sealed class StateRows(SystemState state, MachineContext context)
                     : null;
             case StateRowKind.Group:
                 return state.Groups.RowOf(new GroupId(key.Owner));
+            case StateRowKind.GroupNames:
+                return state.Groups.Names.Encode();
             case StateRowKind.Skip or StateRowKind.BindsSessions:
                 return Mark;
             case StateRowKind.Void when state.Executions.Voids.IsVoid(new LogIndex(key.Owner)) == true:

@@ -11,7 +11,7 @@ namespace Graft;
 /// In a snapshot, the system state precedes the state machine's bytes:
 /// <code>
 /// offset  size  field                                   (integers are little-endian)
-///      0     4  version: the lowest of 2 to 6 that can hold the state, so that older versions can read it
+///      0     4  version: the lowest of 2 to 7 that can hold the state, so that older versions can read it
 ///      4     8  the time of the last command, 100 ns since 1970-01-01
 ///     12     4  length of the address book, a
 ///     16     8  length of the session table, s
@@ -23,11 +23,13 @@ namespace Graft;
 ///      …        the execution chain: two execution IDs, then the void entries; from version 4
 ///      …     4  the active state machine version; from version 5
 /// </code>
-/// Version 6 has the layout of version 5, and means that <see cref="BindsSessions"/> is set.
+/// Version 6 has the layout of version 5, and means that <see cref="BindsSessions"/> is set. So does version 7, whose
+/// registry ends with a <see cref="GroupNameTable"/>.
 /// </remarks>
 internal sealed class SystemState
 {
-    private const uint Version = 6;
+    private const uint Version = 7;
+    private const uint VersionWithoutNames = 6;
     private const uint VersionWithoutBinding = 5;
     private const uint VersionWithoutMachineVersion = 4;
     private const uint VersionWithoutExecutions = 3;
@@ -50,7 +52,7 @@ internal sealed class SystemState
     /// <summary>The active state machine version (<see cref="IVersionedStateMachine"/>).</summary>
     internal int MachineVersion { get; set; }
 
-    /// <summary>Whether the group has ever opened a session with an owner.</summary>
+    /// <summary>Whether the group has ever opened a session with an owner, or registered a name.</summary>
     internal bool BindsSessions { get; set; }
 
     /// <summary>The timestamp of the last command. No later command gets an earlier one.</summary>
@@ -136,7 +138,8 @@ internal sealed class SystemState
         int groups = Groups.Size;
         int machineVersion = Planted.VersionNotInSnapshot ? 0 : MachineVersion;
         uint version =
-            BindsSessions ? Version
+            Groups.Names.Revision > 0 ? Version
+            : BindsSessions ? VersionWithoutNames
             : machineVersion > 0 ? VersionWithoutBinding
             : !Executions.IsEmpty ? VersionWithoutMachineVersion
             : skipped.Entries.Count > 0 ? VersionWithoutExecutions

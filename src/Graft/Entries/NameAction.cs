@@ -1,0 +1,15 @@
+namespace Graft;
+
+/// <summary>The kind of a <see cref="NameCommand"/>. The values are part of the log format.</summary>
+internal enum NameAction : byte
+{
+    Create = 1,
+
+    /// <summary>Deletes a group and frees its name, unless an earlier deletion holds the name.</summary>
+    Delete = 2,
+
+    DeleteAndHold = 3,
+
+    /// <summary>Frees a held name.</summary>
+    Release = 4,
+}

@@ -1,0 +1,45 @@
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>Creates or deletes a named group: <c>action u8 · ID u64</c>, and for a creation, the group.</summary>
+/// <param name="Action">What to do.</param>
+/// <param name="Id">The group. For a creation, the highest ID that the sender knew to be used.</param>
+/// <param name="Group">The group to create, still without an ID and a time.</param>
+internal sealed record NameCommand(NameAction Action, GroupId Id, NamedGroup? Group = null)
+{
+    /// <summary>Releases before 0.5.0 halt at an entry of this form.</summary>
+    internal const WriteForm Form = WriteCall.NameForm;
+
+    /// <returns>Null if the input is malformed.</returns>
+    internal static NameCommand? TryRead(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new WireReader(bytes);
+        (var action, var id) = ((NameAction)reader.ReadByte(), new GroupId(reader.ReadUInt64()));
+        NamedGroup? group = action == NameAction.Create ? NamedGroup.TryRead(ref reader) : null;
+        bool isValid =
+            group is not null
+            || (action is >= NameAction.Delete and <= NameAction.Release && GroupNames.IsAssigned(id));
+        return isValid && reader.Remaining == 0 ? new NameCommand(action, id, group) : null;
+    }
+
+    internal byte[] Encode()
+    {
+        byte[] bytes = new byte[1 + sizeof(ulong) + (Group?.Size ?? 0)];
+        var writer = new WireWriter(bytes);
+        writer.Write((byte)Action);
+        writer.Write(Id.Value);
+        Group?.Write(ref writer);
+        return bytes;
+    }
+
+    public override string ToString() =>
+        Action switch
+        {
+            NameAction.Create => $"create a group named {Group!.Name}",
+            NameAction.Delete => $"delete {Id}",
+            NameAction.DeleteAndHold => $"delete {Id} and hold its name",
+            _ => $"release the name of {Id}",
+        };
+}
