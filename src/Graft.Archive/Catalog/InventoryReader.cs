@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Archive;
 
@@ -42,7 +43,11 @@ internal sealed class InventoryReader(IArchiveStore store, ClusterId cluster, Ar
 
     /// <summary>Lists all of the cluster's objects.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
-    internal async Task<Inventory> ReadAsync(CancellationToken cancellation)
+    internal Task<Inventory> ReadAsync(CancellationToken cancellation) => ReadAsync(default, cancellation);
+
+    /// <summary>Lists the tails and one group's objects. The result may be incomplete for other groups.</summary>
+    /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
+    internal async Task<Inventory> ReadAsync(GroupId group, CancellationToken cancellation)
     {
         // Read the tails first. A tail is deleted only after being sealed, so if one disappears in the meantime, the
         // second listing includes the segment with the same entries.
@@ -51,7 +56,13 @@ internal sealed class InventoryReader(IArchiveStore store, ClusterId cluster, Ar
             [.. tails.Select(static each => ObjectName.Parse(each.Name)).OfType<TailName>()],
             cancellation
         );
-        List<StoredObject> all = await store.ListAllAsync(ObjectName.OfCluster(cluster), cancellation);
+        List<StoredObject> all = GroupNames.IsAssigned(group)
+            ?
+            [
+                .. await store.ListAllAsync(ObjectName.OfGroup(cluster, group), cancellation),
+                .. await store.ListAllAsync(ObjectName.OfTails(cluster), cancellation),
+            ]
+            : await store.ListAllAsync(ObjectName.OfCluster(cluster), cancellation);
         HashSet<TailName> listed = [.. all.Select(static each => ObjectName.Parse(each.Name)).OfType<TailName>()];
         return Inventory.Of(all, _tails) with
         {

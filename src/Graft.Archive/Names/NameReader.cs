@@ -21,6 +21,8 @@ internal static class NameReader
         {
             [_, NameText.Tail, _] => ReadTail(new(cluster), parts),
             [_, NameText.Metadata, _] => ReadMetadata(new(cluster), parts),
+            [_, NameText.Databases, string database, _] => ReadMarker(new(cluster), database, parts),
+            [_, NameText.Days, _] => ReadDay(new(cluster), parts),
             [_, NameText.Engines, { Length: Sha256Digits } hash] when hash.All(char.IsAsciiHexDigitLower) =>
                 new EngineName(new(cluster), hash),
             [_, string group, string epoch, string kind, _]
@@ -74,6 +76,23 @@ internal static class NameReader
         && NameText.TryRead(index, out ulong indexValue)
         && NameText.TryRead(time, out DateTimeOffset made)
             ? new MetadataName(cluster, new(epochValue), new(indexValue), made)
+            : null;
+
+    private static DatabaseMarkerName? ReadMarker(ClusterId cluster, string database, string[] parts) =>
+        parts is [string group, string epoch, string kind, string time, string number]
+        && NameText.TryRead(database, out ulong hash)
+        && NameText.TryRead(group, out ulong groupId)
+        && NameText.TryRead(epoch, out ulong epochValue)
+        && NameText.TryRead(time, out DateTimeOffset made)
+        && NameText.TryRead(number, out ulong value)
+            ? new(cluster, hash, new(groupId), new(epochValue), kind == NameText.Dropped, made, value)
+            : null;
+
+    private static DayName? ReadDay(ClusterId cluster, string[] parts) =>
+        parts is [string number, string time]
+        && NameText.TryRead(number, out ulong value)
+        && NameText.TryRead(time, out DateTimeOffset made)
+            ? new(cluster, value, made)
             : null;
 
     private static LogName? ReadLog(ClusterId cluster, GroupId group, Epoch epoch, string[] parts) =>

@@ -14,6 +14,10 @@ internal static class NameText
     internal const string Heartbeat = "heartbeat";
     internal const string Engines = "engines";
     internal const string Metadata = "metadata";
+    internal const string Databases = "databases";
+    internal const string Created = "created";
+    internal const string Dropped = "dropped";
+    internal const string Days = "days";
 
     private const string TimeFormat = "yyyyMMdd'T'HHmmssfffffff";
 

@@ -131,6 +131,17 @@ internal sealed record MetadataName(ClusterId Cluster, Epoch Epoch, LogIndex Ind
         $"{PrefixOf(Cluster)}{NameText.Of(Epoch.Value)}-{NameText.Of(Index.Value)}-{NameText.Of(Time)}";
 }
 
+/// <summary>The name of a daily timestamp: an empty object that measures the age of dropped databases.</summary>
+/// <param name="Cluster">The cluster.</param>
+/// <param name="Number">Orders the timestamps independently of the clocks. Starts at 1.</param>
+/// <param name="Time">A time by the leader's clock.</param>
+internal sealed record DayName(ClusterId Cluster, ulong Number, DateTimeOffset Time) : ObjectName(Cluster)
+{
+    internal static string PrefixOf(ClusterId cluster) => $"{OfCluster(cluster)}{NameText.Days}/";
+
+    public override string ToString() => $"{PrefixOf(Cluster)}{NameText.Of(Number)}-{NameText.Of(Time)}";
+}
+
 /// <summary>The name of the SQLite library that applied the log.</summary>
 /// <param name="Cluster">The cluster.</param>
 /// <param name="Sha256">The file's SHA-256, as 64 lowercase hexadecimal digits.</param>

@@ -58,6 +58,9 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     /// <summary>The state machine, which holds the state at <see cref="Applied"/>.</summary>
     internal IStateMachine Machine => _machine ?? throw new InvalidOperationException("The replay has not begun.");
 
+    /// <summary>The registry of groups at <see cref="Applied"/>, if this is the default group.</summary>
+    internal GroupRegistry Groups => _replay!.Groups;
+
     /// <summary>The last entry applied to the database.</summary>
     internal EntryId Applied => _replay?.Applied ?? default;
 

@@ -33,6 +33,12 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
     /// <summary>If set, listings contain only this epoch, and every restore point refers to it.</summary>
     internal Epoch? Epoch { get; init; }
 
+    /// <summary>A reader to share with other groups, so that each tail's table is read once.</summary>
+    internal InventoryReader? Reader { get; init; }
+
+    /// <summary>When the group's database was dropped, if it was. Later tails can't contain its writes.</summary>
+    internal DateTimeOffset? DroppedAt { get; init; }
+
     /// <summary>Lists the group's histories, newest epoch first.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond, or the key is missing.</exception>
     internal async Task<IReadOnlyList<GroupHistory>> ListAsync(CancellationToken cancellation) =>
@@ -44,7 +50,7 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
     {
         // An unencrypted tail's table is as trustworthy as an object name: both only guide the plan. Entries are read
         // with the unchanged keys.
-        var reader = new InventoryReader(Store, Cluster, Keys.AcceptingPlain());
+        InventoryReader reader = Reader ?? new(Store, Cluster, Keys.AcceptingPlain());
         GroupListing first = await ReadAsync(reader, cancellation);
         GroupListing listing = first;
         for (int pauses = 0, idle = 0; UploadClock is { } time && !_hasGivenUp && MayAwaitUpload(listing); )
@@ -106,7 +112,7 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
 
     private async Task<GroupListing> ReadAsync(InventoryReader reader, CancellationToken cancellation)
     {
-        Inventory found = await reader.ReadAsync(cancellation);
+        Inventory found = await reader.ReadAsync(Group, cancellation);
 
         // A heartbeat in a later listing may refer to a tail that appeared too late to be read.
         IReadOnlyList<HeartbeatName> heartbeats = found.Heartbeats;
@@ -114,7 +120,7 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
         for (int listings = 1; listings < ListingsMax && (found.HasLostTails || unread.Length > 0); listings++)
         {
             // Tails that appear from now on were written after the restore began.
-            found = await reader.ReadAsync(cancellation);
+            found = await reader.ReadAsync(Group, cancellation);
             unread = [.. unread.Intersect(found.UnreadTails)];
         }
 
@@ -127,7 +133,9 @@ internal sealed record GroupSource(IArchiveStore Store, ArchiveKeys Keys, Cluste
         {
             UnreadableTails =
             [
-                .. found.Damaged,
+                .. found.Damaged.Where(each =>
+                    !((ObjectName.Parse(each.Object ?? "") as TailName)?.Time - DroppedAt > ClockCheck.Tolerance)
+                ),
                 .. unread.Select(tail => ArchiveException.NotFound(Store.Location, $"{tail}")),
             ],
         };

@@ -1,5 +1,5 @@
 using Graft.Consensus;
-using Graft.Storage;
+using Graft.Network;
 
 namespace Graft.Archive;
 
@@ -14,6 +14,7 @@ internal sealed class ArchiveMaintenance(
     LogRetentionFloor retentionFloor,
     GroupVerifier verifier,
     BaseSender bases,
+    TailCleaner tails,
     TimeSpan retention,
     TimeProvider time,
     Uptime clock
@@ -28,14 +29,8 @@ internal sealed class ArchiveMaintenance(
     private static readonly TimeSpan StaggerIfUrgent = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Stagger = TimeSpan.FromMinutes(30);
 
-    // Tails older than this were left by a former leader. An active leader seals and deletes its tails sooner.
-    private static readonly TimeSpan TailAge = GroupProgress.SealAge * 2;
-
     // Each run lists all of the group's objects, so a large archive is listed less often.
     private static readonly TimeSpan IntervalPerObject = TimeSpan.FromMilliseconds(3);
-
-    // One cleanup lists all tails, but reads only this many of the oldest. They accumulate if deletion is forbidden.
-    private const int TailsCleanedMax = 4096;
 
     private TimeSpan _interval = IntervalMin;
     private TimeSpan _fillInterval = IntervalMin;
@@ -158,26 +153,7 @@ internal sealed class ArchiveMaintenance(
         IReadOnlyList<IndexRange> logged = history.Logged;
         foreach (IndexRange gap in new IndexRange(logged[0].First, logged[^1].Last).Without(intact.Logged))
         {
-            LogIndex first = LogIndex.Max(gap.First, (await group.FindStartAsync(cancellation)).Next);
-            EntryMark before =
-                first <= gap.Last ? await ArchiveLogComparer.MarkAsync(group, first.Previous, cancellation) : default;
-            while (first <= gap.Last)
-            {
-                EntryPage page = await group.ReadAsync(first, GroupProgress.SealBytes, cancellation);
-                StoredEntry[] entries = [.. page.Entries.TakeWhile(entry => entry.Id.Index <= gap.Last)];
-                if (entries.Length == 0)
-                {
-                    break;
-                }
-
-                await SealedSegmentStore.WriteSkipsAsync(archive, group.Id, group.Epoch, entries, cancellation);
-                hasSent |= await SealedSegmentStore.SendAsync(
-                    archive,
-                    new LogPart(group.Id, group.Epoch, before, entries),
-                    cancellation
-                );
-                (first, before) = (entries[^1].Id.Index.Next, EntryMark.Of(entries[^1]));
-            }
+            hasSent |= await SealedSegmentStore.FillAsync(archive, group, gap, cancellation);
         }
 
         return hasSent;
@@ -247,18 +223,10 @@ internal sealed class ArchiveMaintenance(
             }
         }
 
-        List<StoredObject> tails = await archive.Store.ListAllAsync(ObjectName.OfTails(archive.Cluster), cancellation);
-        foreach (StoredObject each in tails.Take(TailsCleanedMax))
+        // One leader cleans the tails for all groups.
+        if (!GroupNames.IsAssigned(group.Id))
         {
-            if (
-                ObjectName.Parse(each.Name) is TailName tail
-                && now - tail.Time > TailAge
-                && !isOwnTail(each.Name)
-                && await IsObsoleteAsync(tail, histories, since, through, cancellation)
-            )
-            {
-                await archive.DeleteAsync(each.Name, cancellation);
-            }
+            await tails.RunAsync(group.Id, found, isOwnTail, cancellation);
         }
     }
 
@@ -266,32 +234,4 @@ internal sealed class ArchiveMaintenance(
         history.Epoch == snapshot.Epoch
         && history.Logged.Any(range => range.Contains(snapshot.Last.Index.Next))
         && !history.Restorable.Any(range => range.Contains(snapshot.Last.Index.Next));
-
-    // Returns whether each of a tail's entries is in a sealed segment or has expired. A tail with entries of other
-    // groups is left for their leaders to check.
-    private async Task<bool> IsObsoleteAsync(
-        TailName tail,
-        GroupHistory[] histories,
-        DateTimeOffset since,
-        LogIndex through,
-        CancellationToken cancellation
-    )
-    {
-        IReadOnlyList<LogRun> runs = await archive.FindRunsAsync(tail.ToString(), cancellation);
-        LogIndex kept = Array
-            .Find(histories, each => each.Epoch == group.Epoch)
-            ?.Bases.LastOrDefault(each => each.Last <= through)
-            ?.Last
-            ?? default;
-        return runs.Count == 0
-            ? tail.Time < since
-            : runs.All(run =>
-                (tail.Time < since && (run.Group != group.Id || run.Epoch != group.Epoch || run.Last <= kept))
-                || (
-                    run.Group == group.Id
-                    && Array.Find(histories, each => each.Epoch == run.Epoch) is { } history
-                    && new IndexRange(run.First, run.Last).Without(history.Logged).Count == 0
-                )
-            );
-    }
 }

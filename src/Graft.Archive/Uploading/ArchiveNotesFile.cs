@@ -1,3 +1,4 @@
+using System.Globalization;
 using Graft.Consensus;
 
 namespace Graft.Archive;
@@ -24,6 +25,26 @@ internal sealed class ArchiveNotesFile(string? directory, string name, string sc
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             return null;
+        }
+    }
+
+    /// <summary>Deletes all notes about the groups that have a tombstone.</summary>
+    internal static void DeleteObsolete(string? directory, Func<GroupId, bool> isDeleted)
+    {
+        try
+        {
+            foreach (string path in directory is null ? [] : Directory.GetFiles(directory, "archive-*-g*"))
+            {
+                string id = Path.GetFileNameWithoutExtension(path).Split("-g")[^1];
+                if (ulong.TryParse(id, CultureInfo.InvariantCulture, out ulong group) && isDeleted(new(group)))
+                {
+                    File.Delete(path);
+                }
+            }
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The next drop or restart tries again.
         }
     }
 

@@ -13,6 +13,9 @@ internal sealed record ArchiverOptions
     /// <summary>The accounts and settings to upload separately; null if an archived group contains them.</summary>
     internal MetadataSource? Metadata { get; init; }
 
+    /// <summary>The named databases; null if the cluster can't have any.</summary>
+    internal DatabaseSource? Databases { get; init; }
+
     /// <summary>
     /// A conflict that an earlier run of this node detected: another cluster writes to the archive. If set, the
     /// archiver neither reads nor writes.

@@ -85,11 +85,7 @@ internal sealed class ChainListing
     {
         // Tails come first. A tail is deleted only after being sealed, so the second listing has its entries.
         IArchiveStore store = archive.Store;
-        List<StoredObject> tails = await store.ListAllAsync(
-            ObjectName.OfTails(archive.Cluster),
-            cancellation,
-            start?.TailsAfter ?? ""
-        );
+        List<StoredObject> tails = await archive.ListTailsAsync(group, start?.TailsAfter ?? "", cancellation);
         string all = ObjectName.OfGroup(archive.Cluster, group);
         string prefix = $"{all}{NameText.Of(epoch.Value)}/";
         if (start is null || start.ObjectsInAll < PageObjects)

@@ -49,8 +49,7 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
     {
         // On the leader only the current key counts, because a restore must not depend on a retired key. A follower
         // that is restarted first during a key rotation must still be able to verify the leader's uploads.
-        ArchiveKeys current = archive.Keys.Current is { } key ? new(key) : ArchiveKeys.None;
-        CheckedObject read = await ReadAsync(archive, current, group, listed, cancellation);
+        CheckedObject read = await ReadAsync(archive, archive.CurrentKeys, group, listed, cancellation);
         return
             read.HasOtherKey
             && !group.IsLeader
@@ -74,8 +73,12 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
         {
             try
             {
-                return ObjectName.Parse(listed.Name) is (LogName or TailName) and var name
-                    ? await ReadLogAsync(archive.Store, keys, group, listed, name, cancellation)
+                return ObjectName.Parse(listed.Name) is LogName or TailName
+                    ? Of(
+                        listed,
+                        await CheckedRun.ReadAsync(archive.Store, listed.Name, keys, group, cancellation),
+                        group
+                    )
                     : await ReadOtherAsync(archive.Store, keys, listed, cancellation);
             }
             catch (ArchiveException exception)
@@ -97,51 +100,33 @@ internal sealed record CheckedObject(StoredObject Listed, ArchiveException? Erro
         }
     }
 
-    private static async Task<CheckedObject> ReadLogAsync(
-        IArchiveStore store,
-        ArchiveKeys keys,
-        IArchivedGroup group,
-        StoredObject listed,
-        ObjectName name,
-        CancellationToken cancellation
-    )
+    /// <summary>Returns one group's view of an intact tail or sealed segment.</summary>
+    internal static CheckedObject Of(StoredObject listed, List<CheckedRun> runs, IArchivedGroup group)
     {
         Epoch epoch = group.Epoch;
-        using LogObject log = await LogObject.OpenAsync(store, listed.Name, keys, cancellation);
-        var skipped = new List<(LogIndex, LogIndex)>();
-        DateTimeOffset? firstTime = null;
-        LogIndex libraryChange = default;
-        LogIndex switchEntry = default;
-        while (await log.ReadAsync(cancellation) is { } entry)
-        {
-            if (log.Run.Group == group.Id && log.Run.Epoch == epoch)
-            {
-                firstTime ??= EntryText.TimeOf(entry.Kind, entry.Payload);
-
-                // Any library can apply effects.
-                bool needsLibrary = group.ChangesLibrary(entry) && EffectsEntry.HeaderOf(entry) is null;
-                libraryChange = needsLibrary ? entry.Id.Index : libraryChange;
-                switchEntry = EffectsEntry.EndsStatements(entry) ? entry.Id.Index : switchEntry;
-                if (LogReplay.SkippedBy(entry) is { } index)
-                {
-                    skipped.Add((index, entry.Id.Index));
-                }
-            }
-        }
-
+        List<CheckedRun> own = runs.FindAll(each => each.Run.Group == group.Id && each.Run.Epoch == epoch);
         return new(listed, Error: null)
         {
-            Pieces =
+            Pieces = ObjectName.Parse(listed.Name) is TailName name
+                ?
+                [
+                    .. own.Select(each => new ArchivedSegment(
+                        name,
+                        each.Run.First,
+                        each.Run.Last,
+                        each.Run.Time,
+                        listed.Bytes
+                    )),
+                ]
+                : [],
+            OfOtherEpochs =
             [
-                .. log
-                    .Runs.Where(run => name is TailName && run.Group == group.Id && run.Epoch == epoch)
-                    .Select(run => new ArchivedSegment(name, run.First, run.Last, run.Time, listed.Bytes)),
+                .. runs.Select(static each => each.Run).Where(run => run.Group == group.Id && run.Epoch != epoch),
             ],
-            OfOtherEpochs = [.. log.Runs.Where(run => run.Group == group.Id && run.Epoch != epoch)],
-            FirstTime = firstTime,
-            LibraryChange = libraryChange,
-            Switch = switchEntry,
-            Skipped = skipped,
+            FirstTime = own.Find(static each => each.FirstTime is not null)?.FirstTime,
+            LibraryChange = own.Select(static each => each.LibraryChange).DefaultIfEmpty().Max(),
+            Switch = own.Select(static each => each.Switch).DefaultIfEmpty().Max(),
+            Skipped = [.. own.SelectMany(static each => each.Skipped)],
         };
     }
 

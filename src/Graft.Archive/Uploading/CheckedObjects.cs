@@ -31,7 +31,11 @@ internal sealed class CheckedObjects(ArchiveLocation archive, IArchivedGroup gro
     /// <summary>Returns null if the object hasn't been read.</summary>
     internal CheckedObject? Find(string name) => _all.GetValueOrDefault(name);
 
-    internal void Forget(string name) => _all.Remove(name);
+    internal void Forget(string name)
+    {
+        _all.Remove(name);
+        archive.Shared?.Forget(name);
+    }
 
     /// <summary>Marks the objects that were read with an earlier key as unusable.</summary>
     /// <returns>Whether there were any.</returns>
@@ -77,7 +81,7 @@ internal sealed class CheckedObjects(ArchiveLocation archive, IArchivedGroup gro
             for (long bytes = 0; next < objects.Count && reads.Count < ReadsAtOnce && bytes < BytesAtOnce; next++)
             {
                 bytes += objects[next].Bytes;
-                reads.Add(CheckedObject.ReadAsync(archive, group, objects[next], cancellation));
+                reads.Add(CheckAsync(objects[next], cancellation));
             }
 
             ArchiveException? failure = null;
@@ -167,7 +171,13 @@ internal sealed class CheckedObjects(ArchiveLocation archive, IArchivedGroup gro
 
     private static TimeSpan DurationOf(long bytes) => TimeSpan.FromSeconds((double)bytes / ScrubBytesPerSecond);
 
-    private bool IsTail(string name) => name.StartsWith(ObjectName.OfTails(archive.Cluster), StringComparison.Ordinal);
+    // A repeated read is a scrub, which must reach the storage.
+    private Task<CheckedObject> CheckAsync(StoredObject listed, CancellationToken cancellation) =>
+        Find(listed.Name) is null && archive.Shared?.FindIntact(listed) is { } runs
+            ? Task.FromResult(CheckedObject.Of(listed, runs, group))
+            : CheckedObject.ReadAsync(archive, group, listed, cancellation);
+
+    internal bool IsTail(string name) => name.StartsWith(ObjectName.OfTails(archive.Cluster), StringComparison.Ordinal);
 
     private bool IsSaved(CheckedObject each) =>
         each is { Error: null, CurrentKeyError: null, LibraryChange.Value: 0, Switch.Value: 0, Skipped.Count: 0 }

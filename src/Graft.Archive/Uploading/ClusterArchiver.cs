@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
+using System.Runtime.ExceptionServices;
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft.Archive;
@@ -14,6 +16,9 @@ namespace Graft.Archive;
 /// </remarks>
 internal sealed class ClusterArchiver : IAsyncDisposable
 {
+    // Every member keeps each unsealed run in memory. One group never has this many, but many busy groups do.
+    private const int UnsealedRunsMax = 16_384;
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ComparisonInterval = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaintenanceInterval = TimeSpan.FromSeconds(5);
@@ -28,6 +33,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly TailSender _tails;
     private readonly MetadataSender? _metadata;
+    private readonly DatabaseMarkers? _markers;
     private readonly NodeId _node;
     private readonly Lock _gate = new();
     private readonly Dictionary<GroupId, GroupUpkeep> _upkeep = [];
@@ -66,6 +72,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         }
 
         _metadata = options.Metadata is { } source ? new(archive, source, options.Retention, time) : null;
+        _markers = options.Databases is { } databases ? new(archive, databases, options.Retention, time) : null;
         _loops =
         [
             RepeatAsync(_failures[0], SendAsync),
@@ -73,7 +80,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             RepeatAsync(_failures[2], MaintainAsync),
             RepeatAsync(_failures[3], VerifyAsync),
             RepeatAsync(_failures[4], RepairAsync),
-            _metadata is null ? Task.CompletedTask : RepeatAsync(_failures[5], SendMetadataAsync),
+            _metadata is null && _markers is null ? Task.CompletedTask : RepeatAsync(_failures[5], SendMetadataAsync),
         ];
     }
 
@@ -97,7 +104,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 .MinBy(static each => each!.Value.Since);
             return failure is var (begin, reason, hasWorked) && (!hasWorked || now - begin >= ArchiveHealth.GracePeriod)
                     ? new(behind, begin, reason)
-                : _groups().Select(group => UpkeepOf(group).Trouble).FirstOrDefault(static each => each is not null)
+                : _groups().Select(FindTrouble).FirstOrDefault(static each => each is not null)
                     is var (troubleSince, why)
                     ? new(behind, troubleSince, failure is { Why: var error } ? $"{error} {why}" : why)
                 : behind >= ArchiveHealth.GracePeriod
@@ -128,35 +135,33 @@ internal sealed class ClusterArchiver : IAsyncDisposable
 
     /// <summary>Uploads a base snapshot now, and completes once the snapshot has been read back.</summary>
     /// <exception cref="ArchiveException">The snapshot wasn't stored.</exception>
-    internal async Task<ArchivedBase> SendBaseAsync(IArchivedGroup group, CancellationToken cancellation)
-    {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
-        GroupUpkeep upkeep = UpkeepOf(group);
-        try
-        {
-            if (Volatile.Read(ref _refused) is null)
+    internal Task<ArchivedBase> SendBaseAsync(IArchivedGroup group, CancellationToken cancellation) =>
+        RunRequestAsync(
+            async either =>
             {
-                await _archive.Store.ReinitializeAsync(either.Token);
-                Inventory found = await _archive.ListAsync(group.Id, either.Token);
-                await CopyCheck.RunAsync(
-                    _archive,
-                    group,
-                    found,
-                    upkeep.Verifier.TailsAfter,
-                    _tails.IsOwn,
-                    either.Token
-                );
-                await (_metadata?.SendAsync(either.Token) ?? Task.CompletedTask);
-                return await upkeep.Bases.SendNowAsync(either.Token);
-            }
-        }
-        catch (ArchiveConflictException other)
-        {
-            Refuse(other);
-        }
+                await _archive.Store.ReinitializeAsync(either);
+                await CompareAsync(group, either);
+                await (_metadata?.SendAsync(either) ?? Task.CompletedTask);
+                return await UpkeepOf(group).Bases.SendNowAsync(either);
+            },
+            cancellation
+        );
 
-        throw new ArchiveException(ArchiveError.Refused, Volatile.Read(ref _refused)!.Why);
-    }
+    /// <summary>Completes once the archive can restore a database's last state without any tail.</summary>
+    /// <exception cref="ArchiveException">The archive isn't complete yet.</exception>
+    internal Task SealForDropAsync(IArchivedGroup group, CancellationToken cancellation) =>
+        RunRequestAsync(
+            async either =>
+            {
+                var seal = new FinalSeal(_archive, group, UpkeepOf(group), _time);
+                return await seal.RunAsync(
+                    _options.Databases?.Find(group.Id)?.Name,
+                    await CompareAsync(group, either),
+                    either
+                );
+            },
+            cancellation
+        );
 
     public async ValueTask DisposeAsync()
     {
@@ -206,6 +211,73 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 or DiskException
                 or StorageFailedException
                 or NotSupportedException;
+
+    // One group's failure must not stop the work for the others, so it is thrown at the end.
+    private static async Task ForEachAsync(IEnumerable<IArchivedGroup> groups, Func<IArchivedGroup, Task> work)
+    {
+        (Exception? failure, Exception? unavailable, bool hasWorked) = (null, null, false);
+        foreach (IArchivedGroup group in groups)
+        {
+            try
+            {
+                await work(group);
+                hasWorked = true;
+            }
+            catch (GraftException exception)
+            {
+                unavailable = exception;
+            }
+            catch (Exception exception)
+                when (exception
+                        is not (
+                            OperationCanceledException
+                            or ArchiveConflictException
+                            or ArchiveException { IsOfObject: false }
+                        )
+                )
+            {
+                failure ??= exception;
+            }
+        }
+
+        if ((failure ?? (hasWorked ? null : unavailable)) is { } thrown)
+        {
+            ExceptionDispatchInfo.Throw(thrown);
+        }
+    }
+
+    private async Task<T> RunRequestAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
+        try
+        {
+            if (Volatile.Read(ref _refused) is null)
+            {
+                return await work(either.Token);
+            }
+        }
+        catch (ArchiveConflictException other)
+        {
+            Refuse(other);
+        }
+
+        throw new ArchiveException(ArchiveError.Refused, Volatile.Read(ref _refused)!.Why);
+    }
+
+    private async Task<GroupHistory?> CompareAsync(IArchivedGroup group, CancellationToken cancellation) =>
+        await CopyCheck.RunAsync(
+            _archive,
+            group,
+            await _archive.ListAsync(group.Id, cancellation),
+            UpkeepOf(group).Verifier.TailsAfter,
+            _tails.IsOwn,
+            cancellation
+        );
+
+    private (DateTimeOffset Since, string Why)? FindTrouble(IArchivedGroup group) =>
+        UpkeepOf(group).Trouble is var (since, why)
+            ? (since, _options.Databases?.Describe(group.Id, why) ?? why)
+            : null;
 
     private async Task RepeatAsync(FailureTracker failures, Func<CancellationToken, Task<TimeSpan>> work)
     {
@@ -266,25 +338,10 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     private async Task<TimeSpan> SendAsync(CancellationToken cancellation)
     {
         DateTimeOffset begun = _time.GetUtcNow();
-        ImmutableDictionary<GroupId, GroupSender> leading = ImmutableDictionary<GroupId, GroupSender>.Empty;
-        foreach (IArchivedGroup group in _groups().Where(static group => group.IsLeader))
-        {
-            GroupUpkeep upkeep = UpkeepOf(group);
-            bool mustResend = upkeep.MustResend;
-            if (mustResend || !_senders.TryGetValue(group.Id, out GroupSender? sender) || sender.Epoch != group.Epoch)
-            {
-                sender = await GroupSender.BeginAsync(_archive, group, upkeep.Verifier, _time, cancellation);
-                sender.SendsAnyEntry = mustResend;
-                upkeep.MustResend &= !mustResend;
-            }
-
-            leading = leading.Add(group.Id, sender);
-        }
-
-        Volatile.Write(ref _senders, leading);
+        await UpdateSendersAsync(cancellation);
         bool isWaiting = false;
         bool hasMore = await _tails.SendAsync(
-            [.. leading.Values],
+            [.. _senders.Values],
             () =>
             {
                 isWaiting = true;
@@ -296,6 +353,41 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         return hasMore ? TimeSpan.Zero : Interval;
     }
 
+    private Task UpdateSendersAsync(CancellationToken cancellation)
+    {
+        long begun = _time.GetTimestamp();
+        IArchivedGroup[] leading = [.. _groups().Where(static group => group.IsLeader)];
+        IEnumerable<GroupId> kept = leading
+            .Where(group => FindSender(group) is not null)
+            .Select(static group => group.Id);
+        Volatile.Write(ref _senders, _senders.RemoveRange(_senders.Keys.Except(kept)));
+        return ForEachAsync(leading.OrderBy(group => UpkeepOf(group).LastBegin), async group =>
+        {
+            // After a failover, the groups that are ready must not wait for hundreds of others.
+            GroupUpkeep upkeep = UpkeepOf(group);
+            bool mustResend = upkeep.MustResend;
+            if ((mustResend || FindSender(group) is null) && _time.GetElapsedTime(begun) < Interval * 2)
+            {
+                upkeep.LastBegin = begun;
+                GroupSender sender = await GroupSender.BeginAsync(
+                    _archive,
+                    group,
+                    upkeep.Verifier,
+                    _time,
+                    cancellation
+                );
+                sender.SendsAnyEntry = mustResend;
+                upkeep.MustResend &= !mustResend;
+                Volatile.Write(ref _senders, _senders.SetItem(group.Id, sender));
+            }
+        });
+    }
+
+    private GroupSender? FindSender(IArchivedGroup group) =>
+        Volatile.Read(ref _senders).TryGetValue(group.Id, out GroupSender? sender) && sender.Epoch == group.Epoch
+            ? sender
+            : null;
+
     private async Task<TimeSpan> SendMetadataAsync(CancellationToken cancellation)
     {
         // Only a leader has a sender, and only after the archive was compared with its log.
@@ -304,76 +396,117 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             await _metadata.PollAsync(cancellation);
         }
 
+        if (
+            _markers is not null
+            && Volatile.Read(ref _senders).TryGetValue(GraftNode.DefaultGroup, out GroupSender? sender)
+            && Volatile.Read(ref _refused) is null
+        )
+        {
+            await _markers.PollAsync(_groups().Select(static group => group.Id), sender.Epoch, cancellation);
+        }
+        else
+        {
+            _markers?.Reset();
+        }
+
         return Interval;
     }
 
     private async Task<TimeSpan> SealAsync(CancellationToken cancellation)
     {
         ImmutableDictionary<GroupId, GroupSender> senders = Volatile.Read(ref _senders);
-        foreach (GroupSender sender in senders.Values)
+        bool hasManyRuns = senders.Values.Sum(static sender => sender.Progress.Runs) > UnsealedRunsMax;
+        await ForEachAsync(_groups().Where(group => senders.ContainsKey(group.Id)), async group =>
         {
-            while (sender.Progress.IsSealDue(_time.GetUtcNow()))
+            GroupSender sender = senders[group.Id];
+            for (bool isEarly = hasManyRuns; isEarly || sender.Progress.IsSealDue(_time.GetUtcNow()); isEarly = false)
             {
                 await sender.SealAsync(cancellation);
             }
-        }
-
+        });
         await _tails.DeleteSealedAsync(senders, cancellation);
         if (_time.GetUtcNow() >= _nextComparison)
         {
             _nextComparison = _time.GetUtcNow() + ComparisonInterval;
+            _tails.AbandonOld();
             await _tails.CompareOthersAsync(
                 [.. _groups().Where(group => senders.ContainsKey(group.Id) && group.IsLeader)],
                 cancellation
             );
         }
 
-        foreach (IArchivedGroup group in _groups().Where(static group => group.IsLeader))
-        {
-            if (senders.TryGetValue(group.Id, out GroupSender? sender) && sender.Epoch == group.Epoch)
-            {
-                await UpkeepOf(group).Heartbeats.PollAsync(sender, cancellation);
-            }
-        }
-
+        await ForEachAsync(_groups(), group =>
+            group.IsLeader && FindSender(group) is { } sender
+                ? UpkeepOf(group).Heartbeats.PollAsync(sender, cancellation)
+                : Task.CompletedTask
+        );
         return Interval;
     }
 
     private async Task<TimeSpan> MaintainAsync(CancellationToken cancellation)
     {
-        foreach (IArchivedGroup group in _groups())
-        {
-            await UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation);
-        }
-
+        await ForEachAsync(_groups(), group => UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation));
         return MaintenanceInterval;
     }
 
     private async Task<TimeSpan> VerifyAsync(CancellationToken cancellation)
     {
-        foreach (IArchivedGroup group in _groups())
+        // Only this loop saves notes, so none reappear after their deletion.
+        if (_options.Databases is { } databases)
         {
-            await UpkeepOf(group).Verifier.PollAsync(cancellation);
+            ReleaseDeleted(databases);
         }
 
+        await ForEachAsync(_groups(), group => UpkeepOf(group).Verifier.PollAsync(cancellation));
         return Interval;
     }
 
     private async Task<TimeSpan> RepairAsync(CancellationToken cancellation)
     {
-        foreach (IArchivedGroup group in _groups())
-        {
-            // A sender exists only after the archive was compared with the log, so a copied cluster repairs nothing.
-            await UpkeepOf(group)
+        // A sender exists only after the archive was compared with the log, so a copied cluster repairs nothing.
+        await ForEachAsync(_groups(), group =>
+            UpkeepOf(group)
                 .RepairAsync(
                     mayRepair: group.IsLeader && Volatile.Read(ref _senders).ContainsKey(group.Id),
                     isUploading: Volatile.Read(ref _waitingSince) != 0,
                     () => Interlocked.Increment(ref _repairs),
                     cancellation
-                );
+                )
+        );
+        return Interval;
+    }
+
+    private void ReleaseDeleted(DatabaseSource databases)
+    {
+        lock (_gate)
+        {
+            GroupId[] deleted = [.. _upkeep.Keys.Where(databases.IsDeleted)];
+            if (deleted.Length == 0)
+            {
+                return;
+            }
+
+            Array.ForEach(deleted, group => _upkeep.Remove(group));
         }
 
-        return Interval;
+        foreach (string name in _archive.OwnSegments.Keys)
+        {
+            if (ObjectName.Parse(name) is LogName segment && databases.IsDeleted(segment.Group))
+            {
+                _archive.OwnSegments.TryRemove(name, out _);
+            }
+        }
+
+        _retentionFloor.Forget(databases.IsDeleted);
+        databases.OnReleased?.Invoke();
+    }
+
+    private GroupVerifier? FindVerifier(GroupId group)
+    {
+        lock (_gate)
+        {
+            return _upkeep.GetValueOrDefault(group)?.Verifier;
+        }
     }
 
     // Recovery from quorum loss starts a new history, so nothing that was verified before counts.
@@ -383,7 +516,12 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         {
             if (!_upkeep.TryGetValue(group.Id, out GroupUpkeep? upkeep) || upkeep.Verifier.Epoch != group.Epoch)
             {
-                _upkeep[group.Id] = upkeep = new(_archive, group, _node, _retentionFloor, _options, _time);
+                var cleaner = new TailCleaner(_archive, FindVerifier, _options, _time);
+                _upkeep[group.Id] = upkeep = new(_archive, group, _node, _retentionFloor, cleaner, _options, _time);
+                if (GroupNames.IsAssigned(group.Id) && !_ending.IsCancellationRequested)
+                {
+                    _archive.Shared ??= new(_archive, group, new Uptime(_time), _ending.Token);
+                }
             }
 
             return upkeep;

@@ -36,11 +36,7 @@ internal static class CopyCheck
     {
         Epoch epoch = group.Epoch;
         GroupHistory? history = found.Histories.FirstOrDefault(each => each.Epoch == epoch);
-        List<StoredObject> tails = await archive.Store.ListAllAsync(
-            ObjectName.OfTails(archive.Cluster),
-            cancellation,
-            tailsAfter
-        );
+        List<StoredObject> tails = await archive.ListTailsAsync(group.Id, tailsAfter, cancellation);
         List<string> names =
         [
             .. tails.TakeLast(TailsCompared).Select(static tail => tail.Name).Where(name => !isOwnTail(name)),

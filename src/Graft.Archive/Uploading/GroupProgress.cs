@@ -26,6 +26,7 @@ internal sealed class GroupProgress
     private EntryMark _sealedMark;
     private EntryMark _sentMark;
     private long _bytes;
+    private int _runs;
     private DateTimeOffset? _since;
     private bool _isUrgent;
 
@@ -61,6 +62,9 @@ internal sealed class GroupProgress
             }
         }
     }
+
+    /// <summary>The number of tails that have received entries since the last segment was sealed.</summary>
+    internal int Runs => Volatile.Read(ref _runs);
 
     /// <summary>Whether all uploaded entries are sealed.</summary>
     internal bool IsAllSealed
@@ -113,6 +117,7 @@ internal sealed class GroupProgress
             {
                 (_sent, _sentMark) = (part.Entries[^1].Id.Index, EntryMark.Of(part.Entries[^1]));
                 _bytes += part.Bytes;
+                _runs++;
                 _since ??= now;
             }
         }
@@ -131,7 +136,7 @@ internal sealed class GroupProgress
                 return;
             }
 
-            (_sealed, _sealedMark, _isUrgent) = (last, EntryMark.Of(part.Entries[^1]), false);
+            (_sealed, _sealedMark, _isUrgent, _runs) = (last, EntryMark.Of(part.Entries[^1]), false, 0);
             if (last >= _sent)
             {
                 (_sent, _sentMark, _bytes, _since) = (last, _sealedMark, 0, null);

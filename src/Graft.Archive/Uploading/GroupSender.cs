@@ -25,6 +25,9 @@ internal sealed class GroupSender
 
     internal GroupProgress Progress { get; }
 
+    /// <summary>Orders the groups by when the <see cref="TailSender"/> last read their entries.</summary>
+    internal long LastTurn { get; set; }
+
     /// <summary>
     /// Whether the next upload needs no command. After a key change, restores need a newest tail with the new key.
     /// </summary>

@@ -29,6 +29,7 @@ internal sealed class GroupUpkeep
         IArchivedGroup group,
         NodeId node,
         LogRetentionFloor retentionFloor,
+        TailCleaner tails,
         ArchiverOptions options,
         TimeProvider time
     )
@@ -38,7 +39,7 @@ internal sealed class GroupUpkeep
         Verifier = new(archive, group, node, options, clock);
         Damage = new(group, clock);
         Bases = new(archive, group, node, Damage, time, clock);
-        Maintenance = new(archive, group, retentionFloor, Verifier, Bases, options.Retention, time, clock);
+        Maintenance = new(archive, group, retentionFloor, Verifier, Bases, tails, options.Retention, time, clock);
         Heartbeats = new(archive, group, time, clock);
     }
 
@@ -51,6 +52,9 @@ internal sealed class GroupUpkeep
     internal ArchiveMaintenance Maintenance { get; }
 
     internal HeartbeatSender Heartbeats { get; }
+
+    /// <summary>The timestamp of the last attempt to create a <see cref="GroupSender"/>.</summary>
+    internal long LastBegin { get; set; }
 
     /// <summary>Whether the leader must upload all entries after the last sealed segment again.</summary>
     internal bool MustResend

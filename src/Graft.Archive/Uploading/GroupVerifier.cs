@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Archive;
 
@@ -138,6 +139,9 @@ internal sealed class GroupVerifier
     /// <summary>When the last successful round began, by the monotonic clock.</summary>
     internal TimeSpan? CheckedAt => _findings.Begun;
 
+    /// <summary>The objects of the chain that were read back with the current key.</summary>
+    internal IReadOnlyList<StoredObject> Intact => _findings.Intact;
+
     /// <summary>Returns a history without the objects in <see cref="Damaged"/>.</summary>
     internal GroupHistory WithoutDamaged(GroupHistory history) =>
         Damaged
@@ -167,6 +171,12 @@ internal sealed class GroupVerifier
         }
 
         TimeSpan begun = _clock.Now;
+        if (IsUnchanged(begun))
+        {
+            (_findings, _nextRound) = (_findings with { At = begun }, begun + Interval);
+            return;
+        }
+
         bool hasUnread = false;
         try
         {
@@ -202,10 +212,22 @@ internal sealed class GroupVerifier
 
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
+    // Rounds for hundreds of idle databases would cost millions of requests a day. The default group's rounds still
+    // reveal an outage, and keep the shared listing of tails current.
+    private bool IsUnchanged(TimeSpan now) =>
+        GroupNames.IsAssigned(_group.Id)
+        && _findings is { Point: not null, PendingSince: null, Problem: null, Failure: null } found
+        && found is { HasUnread: false, HasOtherKey: false, CrossesSwitch: false }
+        && now - found.Begun < FullInterval
+        && History is { IsIncomplete: false, Loss: null }
+        && _archive.Shared is { } tails
+        && found.Losses == _archive.Losses
+        && found.Intact.All(each => !_checks.IsTail(each.Name) || tails.FindIntact(each) is not null);
+
     // Returns whether objects remain to be read.
     private async Task<bool> RunRoundAsync(CancellationToken cancellation)
     {
-        (Findings before, TimeSpan begun) = (_findings, _clock.Now);
+        (Findings before, TimeSpan begun, long losses) = (_findings, _clock.Now, _archive.Losses);
         Inspection seen = await InspectAsync(suspectsProblem: before.Problem is not null, cancellation);
         if (seen.Problem is not null && before.Problem is null)
         {
@@ -229,6 +251,13 @@ internal sealed class GroupVerifier
         {
             At = now,
             Begun = begun,
+            HasUnread = hasUnread,
+            Losses = losses,
+            Intact =
+            [
+                .. read.Where(static each => each is { Error: null, CurrentKeyError: null })
+                    .Select(static each => each.Listed),
+            ],
             ChangedAt = changedAt,
             HasRun = true,
             Failure = null,
@@ -271,6 +300,11 @@ internal sealed class GroupVerifier
         if (found is { Problem: null, Point: not null } && !hasUnread)
         {
             await History.RunAsync(listing, cancellation);
+        }
+
+        if (found.Loss != before.Loss)
+        {
+            _archive.RecordLoss();
         }
 
         (_findings, _chain) = (found, [.. verified.Names]);
@@ -446,6 +480,12 @@ internal sealed class GroupVerifier
         internal TimeSpan ChangedAt { get; init; }
         internal TimeSpan? Begun { get; init; }
         internal bool HasRun { get; init; }
+
+        internal bool HasUnread { get; init; }
+
+        internal long Losses { get; init; }
+
+        internal IReadOnlyList<StoredObject> Intact { get; init; } = [];
         internal string? Failure { get; init; }
         internal ChainProblem? Problem { get; init; }
         internal (TimeSpan At, string Why)? Loss { get; init; }

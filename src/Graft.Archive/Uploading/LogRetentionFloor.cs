@@ -27,6 +27,15 @@ internal sealed class LogRetentionFloor
     /// <summary>Ends retention permanently, because this node no longer archives.</summary>
     internal void End() => _isOver = true;
 
+    /// <summary>Removes the records of deleted groups.</summary>
+    internal void Forget(Func<GroupId, bool> isDeleted)
+    {
+        foreach (GroupId group in _sealed.Keys.Where(isDeleted))
+        {
+            _sealed.TryRemove(group, out _);
+        }
+    }
+
     /// <summary>Releases a group's entries up to an index, because they are archived or can no longer be.</summary>
     internal void Release(GroupId group, LogIndex through) =>
         _sealed.AddOrUpdate(group, through, (_, before) => LogIndex.Max(before, through));

@@ -17,11 +17,7 @@ internal sealed class MetadataSender(
     private static readonly TimeSpan ListingInterval = TimeSpan.FromHours(1);
 
     // The current key alone must be enough to restore the latest state.
-    private readonly MetadataObjects _objects = new(
-        archive.Store,
-        archive.Cluster,
-        archive.Keys.Current is { } key ? new ArchiveKeys(key) : ArchiveKeys.None
-    );
+    private readonly MetadataObjects _objects = new(archive.Store, archive.Cluster, archive.CurrentKeys);
 
     private volatile Verified? _verified;
     private volatile Listing? _listing;

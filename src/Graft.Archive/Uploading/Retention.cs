@@ -19,14 +19,26 @@ internal static class Retention
         GroupHistory history,
         DateTimeOffset now,
         TimeSpan retention
+    ) =>
+        FindCutoff(
+            history
+                .Pieces.Select(static piece => (piece.Last, piece.Time))
+                .Concat(history.Bases.Select(static each => (each.Last, each.Name.Time))),
+            now,
+            retention
+        );
+
+    /// <summary>Applies the same rule to any numbered timestamps.</summary>
+    internal static (DateTimeOffset Since, LogIndex Through) FindCutoff(
+        IEnumerable<(LogIndex Last, DateTimeOffset Time)> points,
+        DateTimeOffset now,
+        TimeSpan retention
     )
     {
         TimeSpan age = -StepMax;
         DateTimeOffset later = now;
         foreach (
-            (LogIndex last, DateTimeOffset time) in history
-                .Pieces.Select(static piece => (piece.Last, piece.Time))
-                .Concat(history.Bases.Select(static each => (each.Last, each.Name.Time)))
+            (LogIndex last, DateTimeOffset time) in points
                 .Where(static each => each.Time.Year > 1)
                 .OrderByDescending(static each => each.Last)
         )

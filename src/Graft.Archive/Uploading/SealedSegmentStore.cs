@@ -37,6 +37,35 @@ internal static class SealedSegmentStore
         return await SendAsync(archive, second, cancellation) && hasFirst;
     }
 
+    /// <summary>Seals the entries of a range that this node's log has, and returns whether there were any.</summary>
+    internal static async Task<bool> FillAsync(
+        ArchiveLocation archive,
+        IArchivedGroup group,
+        IndexRange gap,
+        CancellationToken cancellation
+    )
+    {
+        bool hasSent = false;
+        LogIndex first = LogIndex.Max(gap.First, (await group.FindStartAsync(cancellation)).Next);
+        EntryMark before =
+            first <= gap.Last ? await ArchiveLogComparer.MarkAsync(group, first.Previous, cancellation) : default;
+        while (first <= gap.Last)
+        {
+            EntryPage page = await group.ReadAsync(first, GroupProgress.SealBytes, cancellation);
+            StoredEntry[] entries = [.. page.Entries.TakeWhile(entry => entry.Id.Index <= gap.Last)];
+            if (entries.Length == 0)
+            {
+                break;
+            }
+
+            await WriteSkipsAsync(archive, group.Id, group.Epoch, entries, cancellation);
+            hasSent |= await SendAsync(archive, new LogPart(group.Id, group.Epoch, before, entries), cancellation);
+            (first, before) = (entries[^1].Id.Index.Next, EntryMark.Of(entries[^1]));
+        }
+
+        return hasSent;
+    }
+
     /// <summary>
     /// Writes both skip markers for each skip instruction among these entries. Must be called before the entries are
     /// uploaded, so that a reader that finds the entries also finds the markers.

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Archive;
 
@@ -29,6 +30,7 @@ internal sealed class TailSender(ArchiveLocation archive, NodeId node, TimeProvi
     private ulong _number = (ulong)time.GetUtcNow().UtcTicks;
     private bool _hasSent;
     private bool _wasFull;
+    private long _turn;
 
     /// <summary>Uploads the entries added since the last call, or as many as fit.</summary>
     /// <param name="senders">The groups that this node leads.</param>
@@ -44,7 +46,9 @@ internal sealed class TailSender(ArchiveLocation archive, NodeId node, TimeProvi
         var parts = new List<(GroupSender Sender, LogPart Part)>();
         long bytes = 0;
         bool hasMore = false;
-        foreach (GroupSender sender in senders)
+
+        // Take turns, so that a group that fills every tail doesn't starve the others.
+        foreach (GroupSender sender in senders.OrderBy(static each => each.LastTurn))
         {
             if (bytes >= TailBytes)
             {
@@ -52,6 +56,7 @@ internal sealed class TailSender(ArchiveLocation archive, NodeId node, TimeProvi
                 break;
             }
 
+            sender.LastTurn = ++_turn;
             bool isAllSealed = sender.Progress.IsAllSealed;
             int bytesMax = isAllSealed ? GroupProgress.SealBytes : TailBytes;
             if (await sender.ReadNewAsync(bytesMax, cancellation) is not { } part)
@@ -114,6 +119,25 @@ internal sealed class TailSender(ArchiveLocation archive, NodeId node, TimeProvi
             lock (_gate)
             {
                 _own.Remove(name);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Leaves old tails of named databases to the <see cref="TailCleaner"/>. This node never seals the entries of a
+    /// database that was dropped or has another leader.
+    /// </summary>
+    internal void AbandonOld()
+    {
+        string limit = $"{ObjectName.OfTails(archive.Cluster)}{NameText.Of(time.GetUtcNow() - TailCleaner.TailAge)}";
+        lock (_gate)
+        {
+            foreach ((string name, IReadOnlyList<LogRun> runs) in _own)
+            {
+                if (string.CompareOrdinal(name, limit) < 0 && runs.Any(static run => GroupNames.IsAssigned(run.Group)))
+                {
+                    _own.Remove(name);
+                }
             }
         }
     }

@@ -16,6 +16,13 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         var response = new JsonObject { ["place"] = archive?.Location };
         if (ArchiveVerdict.Of(nodes) is { State: not ArchiveState.Off } verdict)
         {
+            // The members report the restore points of the default database only.
+            if (GroupNames.IsAssigned(cluster.Group.Id))
+            {
+                RestorableState? own = verdict.Entry is null ? null : archive?.FindRestorable(cluster.Group.Id);
+                verdict = verdict with { Entry = (long?)own?.Last.Value, Since = own?.Since, Until = own?.Until };
+            }
+
             Add(response, verdict);
         }
 
@@ -45,7 +52,7 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         }
 
         // A follower may have another key or directory than the leader, whose uploads make up the archive.
-        if ((archive is null ? cluster.Group : archive.Group) is not { HasLeaderRole: true })
+        if ((archive is { IsOfApplication: true } ? archive.Group : cluster.Group) is not { HasLeaderRole: true })
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
@@ -63,10 +70,14 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
 
         try
         {
-            ArchivedBase stored = await archive.SendBaseAsync(exchange.Aborted);
+            ArchivedBase stored = await archive.SendBaseAsync(cluster.Group.Id, exchange.Aborted);
             if (exchange.Parameters.Has("accept_loss"))
             {
-                await cluster.Node.NotifyMembersAsync(archive.AcceptLoss(), exchange.Timeout, exchange.Aborted);
+                await cluster.Node.NotifyMembersAsync(
+                    archive.AcceptLoss(cluster.Group.Id),
+                    exchange.Timeout,
+                    exchange.Aborted
+                );
             }
 
             var response = new JsonObject
@@ -103,7 +114,7 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
             : null;
     }
 
-    private static async Task AddInventoryAsync(JsonObject response, NodeArchive nodeArchive, RequestContext exchange)
+    private async Task AddInventoryAsync(JsonObject response, NodeArchive nodeArchive, RequestContext exchange)
     {
         try
         {
@@ -111,14 +122,16 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
                 .GetInventoryAsync(exchange.Aborted)
                 .WaitAsync(exchange.Timeout, exchange.Aborted);
             response["bytes"] = inventory.Bytes;
-            IReadOnlyList<ArchiveException> corrupt = nodeArchive.Damaged;
+            IReadOnlyList<ArchiveException> corrupt = nodeArchive.FindDamaged(cluster.Group.Id);
             response["groups"] = new JsonArray([
-                .. inventory.Histories.Select(history =>
-                    DescribeGroup(
-                        corrupt.Aggregate(history, static (rest, each) => rest.Without(each.Object ?? "")),
-                        EpochTimeline.Of(GroupListing.Of(inventory, history.Group), DateTimeOffset.MaxValue)
-                    )
-                ),
+                .. inventory
+                    .Histories.Where(history => history.Group == cluster.Group.Id || nodeArchive.IsOfApplication)
+                    .Select(history =>
+                        DescribeGroup(
+                            corrupt.Aggregate(history, static (rest, each) => rest.Without(each.Object ?? "")),
+                            EpochTimeline.Of(GroupListing.Of(inventory, history.Group), DateTimeOffset.MaxValue)
+                        )
+                    ),
             ]);
             response["damaged"] = new JsonArray([
                 .. inventory

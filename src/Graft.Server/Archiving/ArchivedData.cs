@@ -1,5 +1,6 @@
 using Graft.Archive;
 using Graft.Consensus;
+using Graft.Sqlite;
 
 namespace Graft.Server;
 
@@ -13,6 +14,9 @@ internal sealed record ArchivedData(GroupId Id, Func<GraftGroup?> Find)
 
     /// <summary>Returns the known structural damage of the database, which the archive then has too.</summary>
     internal Func<string?> FindDamage { get; init; } = static () => null;
+
+    /// <summary>The host of the named databases, which are archived too; null if there can't be any.</summary>
+    internal DatabaseHost? Databases { get; init; }
 
     /// <summary>The accounts and settings; null if the group contains them.</summary>
     internal MetadataSource? Metadata { get; init; }

@@ -38,6 +38,7 @@ internal sealed class NodeArchive : IAsyncDisposable
     private GraftGroup? _found;
     private ClusterArchiver? _archiver;
     private ArchivedGroup? _group;
+    private ArchivedDatabases? _named;
     private volatile ArchiveHealth? _omission;
     private bool _wasIncomplete;
     private LogIndex _completeAt;
@@ -83,30 +84,32 @@ internal sealed class NodeArchive : IAsyncDisposable
     /// <summary>The archived group, or null while it doesn't exist on this node.</summary>
     internal GraftGroup? Group => _found ??= _data.Find();
 
-    /// <summary>The restore points that this node has verified, or null if there are none.</summary>
+    /// <summary>Whether the archive contains the data of a <c>graft run</c> application.</summary>
+    internal bool IsOfApplication => _data.Id != GraftNode.DefaultGroup;
+
+    /// <summary>
+    /// The restore points of <see cref="Group"/> that this node has verified, with the lag of the slowest database.
+    /// Null if any database has none.
+    /// </summary>
     internal RestorableState? Restorable =>
         Volatile.Read(ref _archiver) is { } archiver
         && Archived is { HasFullData: true } group
         && archiver.FindRestorable(group) is var point
         && point?.Covered >= FindCompleteIndex()
-            ? SkipInvalidStart(point)
+            ? _named is { } named
+                ? named.Combine(point, archiver)
+                : SkipInvalidStart(point)
             : null;
 
     /// <summary>Whose uploads this node has read back.</summary>
     internal ArchiveReadBack ReadBack => ReadBackOf(Restorable);
 
-    /// <summary>The errors for the objects that this node has found corrupt.</summary>
-    internal IReadOnlyList<ArchiveException> Damaged =>
-        Archived is { } group ? Volatile.Read(ref _archiver)?.FindDamaged(group) ?? [] : [];
-
     /// <inheritdoc cref="ClusterArchiver.Repairs"/>
     internal long Repairs => Volatile.Read(ref _archiver)?.Repairs ?? 0;
 
-    // Distinguishes the notification of an accepted loss from others. The oldest remaining entry follows.
+    // Distinguishes the notification of an accepted loss from others. The oldest remaining entry follows, and for a
+    // named database its group.
     private static ReadOnlySpan<byte> AcceptancePrefix => "accept-loss"u8;
-
-    private HistoryAudit? History =>
-        Archived is { HasFullData: true } group ? Volatile.Read(ref _archiver)?.FindHistory(group) : null;
 
     private ArchivedGroup? Archived
     {
@@ -144,7 +147,10 @@ internal sealed class NodeArchive : IAsyncDisposable
     /// <summary>
     /// Returns the index above which the node's log must retain entries. See <see cref="NodeSeams.NeedsAbove"/>.
     /// </summary>
-    internal LogIndex NeedsAbove(GroupId group) => group == _data.Id ? _needed.Above(group) : new(ulong.MaxValue);
+    internal LogIndex NeedsAbove(GroupId group) =>
+        group == _data.Id || (_data.Databases is not null && GroupNames.IsAssigned(group))
+            ? _needed.Above(group)
+            : new(ulong.MaxValue);
 
     /// <summary>Starts archiving once the node has been created.</summary>
     internal void Begin(GraftNode node)
@@ -158,10 +164,14 @@ internal sealed class NodeArchive : IAsyncDisposable
         var probes = new ArchiveNotesFile(_settings.DataDirectory, "archive-objects", Location);
         var marker = new ArchiveConflictMarker(_settings.DataDirectory, Location);
         var location = new ArchiveLocation(_store, node.Cluster, _keys);
+        _named = _data.Databases is { } host
+            ? new ArchivedDatabases(node, host, _data, _settings.DataDirectory, _time)
+            : null;
         var options = new ArchiverOptions
         {
             Retention = Retention,
             Metadata = _data.Metadata,
+            Databases = _named?.Source,
             Refused = marker.Read(),
             OnRefused = marker.Write,
             LoadChecks = verified.Read,
@@ -175,17 +185,10 @@ internal sealed class NodeArchive : IAsyncDisposable
         _encryption.RecordKey();
         _node = node;
         _reader = new InventoryReader(_store, node.Cluster, _keys);
-        Volatile.Write(
-            ref _archiver,
-            new ClusterArchiver(
-                location,
-                node.Id,
-                () => Archived is { HasFullData: true } group ? [group] : [],
-                _needed,
-                options,
-                _time
-            )
-        );
+        Volatile.Write(ref _archiver, new ClusterArchiver(location, node.Id, ListGroups, _needed, options, _time));
+        _data
+            .Databases
+            ?.Lifecycle.Seal = (database, cancellation) => _archiver!.SealForDropAsync(Find(database.Id), cancellation);
         _watching = _data.Check is { } check ? Task.WhenAll(WatchAsync(), CheckDatabasesAsync(check)) : WatchAsync();
     }
 
@@ -219,27 +222,35 @@ internal sealed class NodeArchive : IAsyncDisposable
     }
 
     /// <summary>Accepts lost restore points and a removed key, and returns the notification for the members.</summary>
-    internal byte[] AcceptLoss()
+    internal byte[] AcceptLoss(GroupId database)
     {
-        _encryption.AcceptRemoval();
-        byte[] first = new byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64LittleEndian(first, History?.Accept(default).Value ?? 0);
-        return [.. AcceptancePrefix, .. first];
+        byte[] body = new byte[2 * sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(body, Accept(database, default).Value);
+        BinaryPrimitives.WriteUInt64LittleEndian(body.AsSpan(sizeof(ulong)), database.Value);
+        return [.. AcceptancePrefix, .. GroupNames.IsAssigned(database) ? body : body[..sizeof(ulong)]];
     }
 
     /// <summary>Handles another member's notification, if it is from <see cref="AcceptLoss"/>.</summary>
     internal void OnNotification(ReadOnlySpan<byte> payload)
     {
-        if (payload.Length == AcceptancePrefix.Length + sizeof(ulong) && payload.StartsWith(AcceptancePrefix))
+        if (payload.StartsWith(AcceptancePrefix) && payload[AcceptancePrefix.Length..] is { Length: 8 or 16 } body)
         {
-            _encryption.AcceptRemoval();
-            History?.Accept(new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(payload[AcceptancePrefix.Length..])));
+            GroupId database = body.Length == 8 ? _data.Id : new(BinaryPrimitives.ReadUInt64LittleEndian(body[8..]));
+            Accept(database, new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(body)));
         }
     }
 
     /// <inheritdoc cref="ClusterArchiver.SendBaseAsync"/>
-    internal Task<ArchivedBase> SendBaseAsync(CancellationToken cancellation) =>
-        _archiver!.SendBaseAsync(Archived!, cancellation);
+    internal Task<ArchivedBase> SendBaseAsync(GroupId database, CancellationToken cancellation) =>
+        _archiver!.SendBaseAsync(Find(database), cancellation);
+
+    /// <inheritdoc cref="ClusterArchiver.FindRestorable"/>
+    internal RestorableState? FindRestorable(GroupId database) =>
+        TryFind(database) is { } group ? Volatile.Read(ref _archiver)?.FindRestorable(group) : null;
+
+    /// <inheritdoc cref="ClusterArchiver.FindDamaged"/>
+    internal IReadOnlyList<ArchiveException> FindDamaged(GroupId database) =>
+        TryFind(database) is { } group ? Volatile.Read(ref _archiver)?.FindDamaged(group) ?? [] : [];
 
     /// <summary>Lists the restorable contents of the archive. The result is cached briefly.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
@@ -276,16 +287,41 @@ internal sealed class NodeArchive : IAsyncDisposable
         _inventoryLock.Dispose();
     }
 
+    private ArchivedGroup[] ListGroups() =>
+        [.. (_named?.List() ?? []).Prepend(Archived).OfType<ArchivedGroup>().Where(static group => group.HasFullData)];
+
+    private ArchivedGroup? TryFind(GroupId database) =>
+        GroupNames.IsAssigned(database) ? _named?.Find(database) : Archived;
+
+    private ArchivedGroup Find(GroupId database) =>
+        TryFind(database) ?? throw new RejectedException(RejectReason.NoSuchGroup, "The database was dropped.");
+
+    private LogIndex Accept(GroupId database, LogIndex first)
+    {
+        _encryption.AcceptRemoval();
+        return TryFind(database) is { HasFullData: true } group && Volatile.Read(ref _archiver) is { } archiver
+            ? archiver.FindHistory(group).Accept(first)
+            : default;
+    }
+
     private NodeVitals WithHistory(NodeVitals vitals)
     {
+        (GroupId Id, HistoryAudit Audit)[] all = Volatile.Read(ref _archiver) is { } archiver
+            ? Array.ConvertAll(ListGroups(), group => (group.Id, archiver.FindHistory(group)))
+            : [];
+        string? loss = all.Select(each => each.Audit.Loss is { } why ? _named?.DescribeLoss(each.Id, why) ?? why : null)
+            .FirstOrDefault(static why => why is not null);
         bool hasKey = (ReadKeyFile(out string? error) ?? ArchiveKeys.None).Has(_keys.Current?.Id ?? 0);
         vitals = CredentialFileRules.ArchiveProblem.Set(vitals, error);
         vitals = ArchiveEncryptionRules.Mode.Set(vitals, _encryption.Mode);
         vitals = ArchiveRules.Cluster.Set(vitals, _node?.Cluster.ToString());
-        vitals = ArchiveRules.HasUnencrypted.Set(vitals, History is { HasUnencrypted: true } ? 1 : null);
+        vitals = ArchiveRules.HasUnencrypted.Set(vitals, all.Any(static each => each.Audit.HasUnencrypted) ? 1 : null);
         vitals = ArchiveHistoryRules.FileWithoutKey.Set(vitals, hasKey ? null : _settings.KeyFile);
-        vitals = ArchiveHistoryRules.IsUnchecked.Set(vitals, History is { IsIncomplete: true } ? 1 : null);
-        return ArchiveHistoryRules.Loss.Set(vitals, History?.Loss);
+        vitals = ArchiveHistoryRules.IsUnchecked.Set(
+            vitals,
+            all.Any(static each => each.Audit.IsIncomplete) ? 1 : null
+        );
+        return ArchiveHistoryRules.Loss.Set(vitals, loss);
     }
 
     private ArchiveKeys? ReadKeyFile(out string? error)

@@ -1,0 +1,202 @@
+using System.Text;
+using Graft.Consensus;
+
+namespace Graft.Archive;
+
+/// <summary>Records creations and drops in the archive, and deletes the history of expired databases.</summary>
+/// <remarks>
+/// Used while this node leads the default group. A dropped database has no later writes by which
+/// <see cref="Retention"/> could measure its age, so daily timestamps take their place. Not thread-safe.
+/// </remarks>
+internal sealed class DatabaseMarkers(
+    ArchiveLocation archive,
+    DatabaseSource source,
+    TimeSpan retention,
+    TimeProvider time
+)
+{
+    // Limits the time for which an expiry delays new markers, because drops wait for those.
+    private const int DeletionsPerPoll = 32;
+
+    private static readonly TimeSpan ListingInterval = TimeSpan.FromHours(1);
+
+    private readonly HashSet<GroupId> _readable = [];
+    private readonly Queue<ArchivedDatabase> _expired = new();
+
+    // The databases that lack a drop marker or a tombstone. Expiry needs both, because a recovery can undo a drop.
+    private Dictionary<GroupId, ArchivedDatabase> _existing = [];
+    private long? _listedAt;
+    private long _losses;
+    private bool _hasMarkers;
+
+    /// <summary>Makes the next poll list the markers, because another leader may have added some.</summary>
+    internal void Reset() => _listedAt = null;
+
+    /// <summary>Writes the missing markers, and continues an expiry. Call about once a second.</summary>
+    /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
+    internal async Task PollAsync(IEnumerable<GroupId> groups, Epoch epoch, CancellationToken cancellation)
+    {
+        long losses = archive.Losses;
+        if (
+            _listedAt is not { } at
+            || (_hasMarkers && (losses != _losses || time.GetElapsedTime(at) >= ListingInterval))
+        )
+        {
+            ArchivedDatabase[] all = await ArchivedDatabase.ListAsync(
+                archive.Store,
+                archive.Cluster,
+                null,
+                cancellation
+            );
+            _existing = all.Where(each => each.Drop is null || !source.IsDeleted(each.Group))
+                .ToDictionary(static each => each.Group);
+            _readable.Clear();
+            await FindExpiredAsync([.. all.Where(each => !_existing.ContainsKey(each.Group))], cancellation);
+            (_listedAt, _losses, _hasMarkers) = (time.GetTimestamp(), losses, all.Length > 0);
+        }
+
+        foreach (GroupId group in groups.Where(each => !_readable.Contains(each)))
+        {
+            if (source.Find(group) is var (name, createdAt))
+            {
+                await RecordCreationAsync(group, name, createdAt, epoch, cancellation);
+            }
+        }
+
+        foreach (ArchivedDatabase dropped in _existing.Values.Where(each => source.IsDeleted(each.Group)).ToArray())
+        {
+            ulong day = NextOf(await ListDaysAsync(cancellation));
+            await PutAsync(
+                dropped.Markers[0] with
+                {
+                    Epoch = epoch,
+                    IsDrop = true,
+                    Time = time.GetUtcNow(),
+                    Number = day,
+                },
+                "",
+                cancellation
+            );
+            _existing.Remove(dropped.Group);
+            _readable.Remove(dropped.Group);
+        }
+
+        await DeleteExpiredAsync(cancellation);
+    }
+
+    private static ulong NextOf(DayName[] days) => days is [.., var last] ? last.Number + 1 : 1;
+
+    // A marker in each epoch shows that the database survived the recovery, even if it had been dropped before.
+    private async Task RecordCreationAsync(
+        GroupId group,
+        string name,
+        DateTimeOffset? createdAt,
+        Epoch epoch,
+        CancellationToken cancellation
+    )
+    {
+        ArchivedDatabase? known = _existing.GetValueOrDefault(group);
+        if (
+            known?.In(epoch) is not { } current
+            || await current.ReadNameAsync(archive.Store, archive.CurrentKeys, cancellation) is null
+        )
+        {
+            var marker = new DatabaseMarkerName(
+                archive.Cluster,
+                DatabaseMarkerName.HashOf(name),
+                group,
+                epoch,
+                IsDrop: false,
+                known?.CreatedAt ?? createdAt ?? time.GetUtcNow(),
+                known?.Markers.Max(static each => each.Number + 1) ?? 0
+            );
+            await PutAsync(marker, name, cancellation);
+            _existing[group] = new ArchivedDatabase([.. known?.Markers ?? [], marker]);
+            _hasMarkers = true;
+        }
+
+        _readable.Add(group);
+    }
+
+    private async Task FindExpiredAsync(ArchivedDatabase[] dropped, CancellationToken cancellation)
+    {
+        _expired.Clear();
+        if (dropped.Length == 0)
+        {
+            return;
+        }
+
+        DayName[] days = await ListDaysAsync(cancellation);
+        DateTimeOffset now = time.GetUtcNow();
+        if (days is not [.., var last] || (now - last.Time).Duration() >= TimeSpan.FromDays(1) - ListingInterval)
+        {
+            await PutAsync(new DayName(archive.Cluster, NextOf(days), now), "", cancellation);
+        }
+
+        ulong through = Retention
+            .FindCutoff(days.Select(static day => (new LogIndex(day.Number), day.Time)), now, retention)
+            .Through.Value;
+        foreach (ArchivedDatabase each in dropped.Where(each => each.Drop!.Number <= through))
+        {
+            _expired.Enqueue(each);
+        }
+
+        foreach (DayName day in days.Where(day => day.Number < through))
+        {
+            await archive.DeleteAsync($"{day}", cancellation);
+        }
+    }
+
+    // The drop's marker goes last, so that the next leader finishes an interrupted expiry.
+    private async Task DeleteExpiredAsync(CancellationToken cancellation)
+    {
+        if (!_expired.TryPeek(out ArchivedDatabase? database))
+        {
+            return;
+        }
+
+        ObjectPage page = await archive.Store.ListPageAsync(
+            ObjectName.OfGroup(archive.Cluster, database.Group),
+            "",
+            cancellation
+        );
+        string[] names =
+        [
+            .. page
+                .Objects.Select(static each => each.Name)
+                .Where(static name => ObjectName.Parse(name) is not null)
+                .Take(DeletionsPerPoll),
+        ];
+        try
+        {
+            foreach (string name in names.Length > 0 ? names : database.Markers.Select(static each => $"{each}"))
+            {
+                await archive.Store.DeleteAsync(name, cancellation);
+            }
+
+            if (names.Length == 0)
+            {
+                _expired.Dequeue();
+            }
+        }
+        catch (ArchiveException forbidden) when (forbidden.Error == ArchiveError.Refused)
+        {
+            // The storage's own lifecycle rules are expected to remove old objects.
+            _expired.Clear();
+        }
+    }
+
+    private async Task<DayName[]> ListDaysAsync(CancellationToken cancellation) =>
+        [
+            .. (await archive.Store.ListAllAsync(DayName.PrefixOf(archive.Cluster), cancellation))
+                .Select(static each => ObjectName.Parse(each.Name))
+                .OfType<DayName>(),
+        ];
+
+    private async Task PutAsync(ObjectName name, string content, CancellationToken cancellation)
+    {
+        using var writer = new ObjectWriter(name, archive.Keys);
+        writer.Write(Encoding.UTF8.GetBytes(content));
+        await archive.Store.PutAsync($"{name}", writer.Complete(), cancellation);
+    }
+}
