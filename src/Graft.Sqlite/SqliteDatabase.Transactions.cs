@@ -83,6 +83,7 @@ public sealed partial class SqliteDatabase
 
         async ValueTask AskAsync(CancellationToken token)
         {
+            Machine.Named.ThrowIfRetired();
             try
             {
                 open = Machine.Transactions.Locks(options)

@@ -488,7 +488,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
 
     // An unknown outcome of the engine agreement is reported as a rejection, because the caller's request has not been
     // sent. A follower applies the agreement late, so wait for it to be applied to avoid proposing twice.
-    private async ValueTask AgreeBeforeAsync(TimeSpan timeout, CancellationToken cancellation)
+    internal async ValueTask AgreeBeforeAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         if (Machine.HasAgreed)
         {

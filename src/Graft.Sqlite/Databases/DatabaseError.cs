@@ -1,0 +1,17 @@
+namespace Graft.Sqlite;
+
+/// <summary>Why a database wasn't created or dropped.</summary>
+internal enum DatabaseError
+{
+    /// <summary>The name is malformed, or a drop names the default database.</summary>
+    InvalidName,
+    Exists,
+    NotFound,
+    LimitReached,
+
+    /// <summary>This cluster can't have named databases, or not yet.</summary>
+    Unsupported,
+
+    /// <summary>The operation timed out, and may still take effect.</summary>
+    Unfinished,
+}

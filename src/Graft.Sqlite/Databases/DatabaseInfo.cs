@@ -1,0 +1,13 @@
+using Graft.Consensus;
+
+namespace Graft.Sqlite;
+
+/// <summary>A database as one node sees it. <paramref name="MaxBytes"/> is zero if there is no limit.</summary>
+internal sealed record DatabaseInfo(
+    string Name,
+    GroupId Id,
+    DatabasePhase Phase,
+    long UsedBytes,
+    long FileBytes,
+    long MaxBytes
+);

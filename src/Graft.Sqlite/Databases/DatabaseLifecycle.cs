@@ -1,0 +1,301 @@
+using System.Buffers.Binary;
+using Graft.Consensus;
+using Graft.Network;
+
+namespace Graft.Sqlite;
+
+/// <summary>Creates, lists and drops databases, on any node (docs/internals/databases.md). Thread-safe.</summary>
+internal sealed class DatabaseLifecycle(DatabaseHost host)
+{
+    private ulong _requests;
+
+    /// <summary>Completes once the archive has all entries of a retired database. Null without an archive.</summary>
+    internal Func<HostedDatabase, CancellationToken, Task>? Seal { get; set; }
+
+    /// <summary>Why this kind of node can't create databases; null if it can.</summary>
+    internal string? Unsupported { get; set; }
+
+    private NamedGroups Registry => host.Node.NamedGroups;
+
+    /// <summary>Creates a database, and waits until it is open. First waits for any drop of the same name.</summary>
+    /// <param name="name">The name.</param>
+    /// <param name="maxBytes">The size limit; zero for none.</param>
+    /// <param name="request">Lets a retry recognize its own creation. Empty if the caller doesn't retry.</param>
+    /// <param name="timeout">The time for all steps; zero for the default.</param>
+    /// <param name="cancellation">Cancels the wait, but not the creation.</param>
+    /// <exception cref="DatabaseException">The creation was refused, or is unfinished.</exception>
+    /// <exception cref="GraftException">Nothing was created.</exception>
+    internal async Task<DatabaseInfo> CreateAsync(
+        string name,
+        long maxBytes,
+        Guid request,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        CallerContext.Leave();
+        ArgumentOutOfRangeException.ThrowIfNegative(maxBytes);
+        name = Validate(name);
+        if (DatabaseNames.IsDefault(name))
+        {
+            throw Exists(name);
+        }
+
+        var attempts = new Attempts(host.Node.Runtime.Clock, timeout, cancellation);
+        await ThrowIfUnsupportedAsync(attempts);
+        request = request == Guid.Empty ? NewRequest() : request;
+        while (true)
+        {
+            (GroupCreationOutcome outcome, GroupId id) = await RegisterAndOpenAsync(name, maxBytes, request, attempts);
+            switch (outcome)
+            {
+                case GroupCreationOutcome.Created:
+                    return Describe(id) with { Name = name };
+                case GroupCreationOutcome.NameTaken when host.Find(id) is { IsOpen: true }:
+                    throw Exists(name);
+                case GroupCreationOutcome.LimitReached:
+                    throw new DatabaseException(
+                        DatabaseError.LimitReached,
+                        $"The database '{name}' can't be created, because the cluster has reached its limit of "
+                            + $"{GroupNames.CountMax} named databases. Drop one first."
+                    );
+                default:
+                    await WaitForDropAsync(id, attempts);
+                    break;
+            }
+        }
+    }
+
+    /// <summary>Lists the databases, including every creation and drop that has completed.</summary>
+    internal async Task<IReadOnlyList<DatabaseInfo>> ListAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        CallerContext.Leave();
+        await host.CatchUpAsync(timeout, cancellation);
+        return List();
+    }
+
+    /// <summary>Lists the databases as far as this node knows, starting with the default one.</summary>
+    internal IReadOnlyList<DatabaseInfo> List() =>
+        [
+            Describe(GraftNode.DefaultGroup),
+            .. Registry.List().Select(named => Describe(named.Id) with { Name = named.Name }),
+            .. Registry.ListUnregistered().Select(Describe),
+        ];
+
+    /// <summary>Drops a database. The name is resolved once, so that no step can hit a successor.</summary>
+    /// <remarks>A forced drop continues if the database can't be retired or archived.</remarks>
+    /// <exception cref="DatabaseException">The drop was refused, or is unfinished.</exception>
+    /// <exception cref="GraftException">Nothing was dropped.</exception>
+    internal Task<DatabaseInfo> DropAsync(string name, bool force, TimeSpan timeout, CancellationToken cancellation) =>
+        DropAsync(
+            () => host.Find(Validate(name)) ?? throw DatabaseException.NotFound(name),
+            force,
+            timeout,
+            cancellation
+        );
+
+    /// <inheritdoc cref="DropAsync(string, bool, TimeSpan, CancellationToken)"/>
+    internal Task<DatabaseInfo> DropAsync(GroupId id, bool force, TimeSpan timeout, CancellationToken cancellation) =>
+        DropAsync(() => host.Find(id) ?? throw DatabaseException.NotFound($"{id}"), force, timeout, cancellation);
+
+    private static string Validate(string name) =>
+        DatabaseNames.FindProblem(name) is { } problem
+            ? throw new DatabaseException(DatabaseError.InvalidName, problem)
+            : DatabaseNames.Normalize(name);
+
+    private static DatabaseException Exists(string name) =>
+        new(DatabaseError.Exists, $"The database '{name}' already exists. Use another name.");
+
+    private static DatabaseException Unfinished(string message) => new(DatabaseError.Unfinished, message);
+
+    // Returns the reason if the step has failed.
+    private static async Task<string?> TryAsync(Task step)
+    {
+        try
+        {
+            await step;
+            return null;
+        }
+        catch (Exception failure) when (failure is GraftException or ApplyHaltedException)
+        {
+            return failure.Message;
+        }
+    }
+
+    private async Task ThrowIfUnsupportedAsync(Attempts attempts)
+    {
+        if (Unsupported is { } reason)
+        {
+            throw new DatabaseException(DatabaseError.Unsupported, reason);
+        }
+
+        await host.CatchUpAsync(attempts.Left, attempts.Cancellation);
+        HostedDatabase first = host.Find(GraftNode.DefaultGroup)!;
+        await first.Database.AgreeBeforeAsync(attempts.Left, attempts.Cancellation);
+        if (!first.Machine.AllowsNamedDatabases)
+        {
+            throw new DatabaseException(
+                DatabaseError.Unsupported,
+                "Databases can't be created until the upgrade to Graft 0.5.0 or later is final. Upgrade all members, "
+                    + "and check the progress with: graft status"
+            );
+        }
+
+        if (first.Group.Members.Members.Any(static member => member.IsWitness))
+        {
+            throw new DatabaseException(
+                DatabaseError.Unsupported,
+                "Databases can't be created in a cluster that has a witness. Replace the witness with a full member."
+            );
+        }
+    }
+
+    private async Task<GroupCreation> RegisterAndOpenAsync(string name, long maxBytes, Guid request, Attempts attempts)
+    {
+        GroupCreation? creation = null;
+        byte[] settings = DatabaseSteps.EncodeSettings(maxBytes);
+        try
+        {
+            await attempts.RetryAsync(async () =>
+                creation = await Registry.CreateAsync(name, request, settings, attempts.Left, attempts.Cancellation)
+            );
+            if (creation is { Outcome: GroupCreationOutcome.Created or GroupCreationOutcome.NameTaken, Id: var id })
+            {
+                await new DatabaseSteps(host, id, attempts).OpenAsync();
+            }
+
+            return creation.GetValueOrDefault();
+        }
+        catch (GraftException failure)
+            when (creation is not null || attempts.SawUnknownOutcome || failure is not RejectedException)
+        {
+            throw Unfinished(
+                $"The database '{name}' isn't open yet. If 'graft database list' shows it, the cluster will finish "
+                    + $"creating it. {failure.Message}"
+            );
+        }
+    }
+
+    private async Task WaitForDropAsync(GroupId id, Attempts attempts)
+    {
+        while (Registry.List().FirstOrDefault(each => each.Id == id) is { } named)
+        {
+            if (attempts.IsOver)
+            {
+                throw Unfinished(
+                    $"The database '{named.Name}' wasn't created, because one of that name is still being dropped. "
+                        + (
+                            named.IsHeld
+                                ? "A forced drop needs every member, so start or remove the members that are down."
+                                : "Drop it again to see what the drop is waiting for."
+                        )
+                );
+            }
+
+            await attempts.PauseAsync(Registry.Changed);
+        }
+    }
+
+    private async Task<DatabaseInfo> DropAsync(
+        Func<HostedDatabase> find,
+        bool force,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        CallerContext.Leave();
+        var attempts = new Attempts(host.Node.Runtime.Clock, timeout, cancellation);
+        await host.CatchUpAsync(attempts.Left, cancellation);
+        HostedDatabase database = find();
+        if (database.IsDefault)
+        {
+            throw new DatabaseException(
+                DatabaseError.InvalidName,
+                "The default database can't be dropped, because it lists the other databases. Drop its tables instead."
+            );
+        }
+
+        DatabaseInfo info = Describe(database.Id) with { Phase = DatabasePhase.Dropping };
+        string? unretired = await TryAsync(new DatabaseSteps(host, info.Id, Step()).RetireAsync());
+        if (unretired is not null && !force)
+        {
+            throw Unfinished(
+                $"The database '{info.Name}' didn't confirm the drop, which may still take effect. Try again, or use "
+                    + $"--force if the database doesn't work anymore. {unretired}"
+            );
+        }
+
+        if (unretired is null && await TrySealAsync(database, Step()) is { } unsealed && !force)
+        {
+            throw Unfinished(
+                $"The database '{info.Name}' is closed, and will be deleted once its last writes are in the archive. "
+                    + $"To delete it without them, use --force. {unsealed}"
+            );
+        }
+
+        Task deleting = attempts.RetryAsync(() =>
+            Registry.DeleteAsync(info.Id, holdsName: unretired is not null, attempts.Left, cancellation)
+        );
+        return await TryAsync(deleting) is { } undeleted
+            ? throw Unfinished($"The drop of the database '{info.Name}' is unfinished. Try again. {undeleted}")
+            : info;
+
+        Attempts Step() => force ? attempts.TakeThird() : attempts;
+    }
+
+    private async Task<string?> TrySealAsync(HostedDatabase database, Attempts attempts)
+    {
+        if (Seal is not { } seal || Registry.IsDeleted(database.Id))
+        {
+            return null;
+        }
+
+        using var timeout = new CancellationTokenSource(attempts.Left, host.Node.Runtime.Clock.Time);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(
+            timeout.Token,
+            attempts.Cancellation,
+            database.Closed
+        );
+        try
+        {
+            await seal(database, stop.Token);
+            return null;
+        }
+#pragma warning disable CA1031 // An archive fails in many ways, none of which this project knows.
+        catch (Exception failure) when (!attempts.Cancellation.IsCancellationRequested)
+#pragma warning restore CA1031
+        {
+            // Another node may have finished the drop meanwhile.
+            return Registry.IsDeleted(database.Id) ? null
+                : failure is OperationCanceledException ? "The archive didn't respond in time."
+                : failure.Message;
+        }
+    }
+
+    private DatabaseInfo Describe(GroupId id)
+    {
+        if (host.Find(id) is not { Machine: var machine } database)
+        {
+            return new DatabaseInfo("", id, DatabasePhase.Dropping, 0, 0, 0);
+        }
+
+        NamedGroup? named = Registry.Find(id);
+        DatabasePhase phase =
+            database.IsRetired ? DatabasePhase.Dropping
+            : named is null && !database.IsDefault ? DatabasePhase.Unregistered
+            : database.IsOpen ? DatabasePhase.Open
+            : DatabasePhase.Creating;
+        long maxBytes = machine.State?.MaxBytes ?? DatabaseSteps.MaxBytesOf(named);
+        return new DatabaseInfo(database.Name, id, phase, machine.UsedBytes, machine.DatabaseBytes, maxBytes);
+    }
+
+    private Guid NewRequest()
+    {
+        Span<byte> bytes = stackalloc byte[2 * sizeof(ulong)];
+        BinaryPrimitives.WriteUInt128LittleEndian(
+            bytes,
+            new UInt128(host.Node.Runtime.StartNumber, Interlocked.Increment(ref _requests))
+        );
+        return new Guid(bytes);
+    }
+}

@@ -1,0 +1,96 @@
+using System.Buffers.Binary;
+using Graft.Consensus;
+
+namespace Graft.Sqlite;
+
+/// <summary>The steps of a creation or a drop that write to the database's own log.</summary>
+/// <remarks>Any node may run a step, at any time and repeatedly. A step does nothing once the group is deleted.</remarks>
+internal sealed class DatabaseSteps(DatabaseHost host, GroupId id, Attempts attempts)
+{
+    // Each attempt to retire a database stops the write that is running, but more long writes may be queued.
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>Encodes the initial settings, which the registry keeps for the node that opens the database.</summary>
+    internal static byte[] EncodeSettings(long maxBytes)
+    {
+        byte[] settings = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(settings, maxBytes);
+        return settings;
+    }
+
+    internal static long MaxBytesOf(NamedGroup? named) =>
+        named is not null && BinaryPrimitives.TryReadInt64LittleEndian(named.Settings.Span, out long bytes) ? bytes : 0;
+
+    /// <summary>Completes once the database is open on this node, unless it is being dropped.</summary>
+    internal Task OpenAsync() =>
+        RunAsync(
+            static database => database.Machine.State is not null,
+            async database =>
+            {
+                if (host.Default.TimeZone is { } zone && zone.Name != SqlTimeZone.Utc.Name)
+                {
+                    await WriteAsync(database, SqlCommandCodec.Encode(zone, isFirst: true));
+                }
+
+                long maxBytes = MaxBytesOf(host.Node.NamedGroups.Find(id));
+                await WriteAsync(
+                    database,
+                    new DatabaseChange(DatabaseChangeKind.Open, database.Name, maxBytes).Encode()
+                );
+            }
+        );
+
+    /// <summary>Completes once this node has applied the retirement.</summary>
+    internal Task RetireAsync() =>
+        RunAsync(
+            static database => database.IsRetired,
+            database => WriteAsync(database, new DatabaseChange(DatabaseChangeKind.Retire, database.Name).Encode())
+        );
+
+    private Task RunAsync(Func<HostedDatabase, bool> isDone, Func<HostedDatabase, Task> write) =>
+        attempts.RetryAsync(async () =>
+        {
+            if (host.Find(id) is not { } database || isDone(database))
+            {
+                return;
+            }
+
+            if (database.Machine.State is null)
+            {
+                await AgreeAsync(database);
+            }
+
+            if (!isDone(database))
+            {
+                await write(database);
+            }
+        });
+
+    // Every member has the default database's engine, whereas this node's own may be newer.
+    private async Task AgreeAsync(HostedDatabase database)
+    {
+        await database.Group.WaitAsync(
+            ReadConsistency.Linearizable,
+            attempts.AtMost(WriteTimeout),
+            attempts.Cancellation
+        );
+        if (!database.Machine.IsPastAgreement)
+        {
+            Fingerprint engine = host.Default.InForce
+                ?? throw new RejectedException(RejectReason.ApplyHalted, "The default database can't be read.");
+            await WriteAsync(database, SqlCommandCodec.EncodeSwitch(engine, onlyIfNew: true));
+        }
+    }
+
+    private async Task WriteAsync(HostedDatabase database, byte[] command)
+    {
+        var options = new WriteOptions { Timeout = attempts.AtMost(WriteTimeout) };
+        WriteResult written = await database.Group.WriteOwnedAsync(command, options, attempts.Cancellation);
+        if (SqlWire.DecodeAnswer(written.Answer).Refusal is { } refusal)
+        {
+            throw new RejectedException(RejectReason.Malformed, refusal.Message);
+        }
+
+        await database.Group.WaitAsync(ReadConsistency.AtLeast(written.Index), attempts.Left, attempts.Cancellation);
+    }
+}
