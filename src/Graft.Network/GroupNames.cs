@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Graft.Consensus;
 
 namespace Graft;
@@ -10,11 +11,18 @@ internal static class GroupNames
 
     internal const int LengthMax = 128;
 
+    /// <summary>Describes the valid names, for error messages.</summary>
+    internal const string Syntax = "1 to 128 ASCII letters, digits, '_', '-' and '.', starting with a letter or digit";
+
     // Far above the IDs that applications count up from 2, and still exact as a JavaScript number.
     private const ulong IdBase = 1UL << 52;
     private const ulong EpochsMax = 4096;
 
     internal static StringComparer Comparer => StringComparer.OrdinalIgnoreCase;
+
+    /// <summary>Whether a name selects the default group.</summary>
+    internal static bool IsDefault([NotNullWhen(false)] string? name) =>
+        string.IsNullOrEmpty(name) || Comparer.Equals(name, "default") || Comparer.Equals(name, "main");
 
     internal static bool IsValid(string name) =>
         name.Length is > 0 and <= LengthMax

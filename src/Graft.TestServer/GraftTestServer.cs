@@ -27,6 +27,7 @@ namespace Graft.TestServer;
 public sealed class GraftTestServer : IAsyncDisposable
 {
     private static readonly TimeSpan LoadLifetime = TimeSpan.FromMinutes(30);
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromMinutes(5);
 
     private readonly string _folder;
 
@@ -56,6 +57,29 @@ public sealed class GraftTestServer : IAsyncDisposable
         return Task.Run(() => StartCoreAsync(options ?? new GraftTestServerOptions(), cancellation), cancellation);
     }
 
+    /// <summary>Creates an empty database, so that tests can share this server without sharing data.</summary>
+    /// <param name="name">The database's name. A server has at most 200 named databases at a time.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <returns>The database's connection string.</returns>
+    /// <exception cref="InvalidOperationException">The name is invalid or in use, or the limit is reached.</exception>
+    public async Task<string> CreateDatabaseAsync(string name, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        CallerContext.Leave();
+        await ChangeAsync(databases => databases.CreateAsync(name, 0, Guid.Empty, ChangeTimeout, cancellation));
+        return $"{ConnectionString};Database={name}";
+    }
+
+    /// <summary>Drops a named database.</summary>
+    /// <param name="name">The database's name.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="InvalidOperationException">The database doesn't exist.</exception>
+    public Task DropDatabaseAsync(string name, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        return ChangeAsync(databases => databases.DropAsync(name, force: false, ChangeTimeout, cancellation));
+    }
+
     /// <summary>Stops the server and deletes its data.</summary>
     public ValueTask DisposeAsync() =>
         new(
@@ -71,6 +95,19 @@ public sealed class GraftTestServer : IAsyncDisposable
                 }
             })
         );
+
+    private async Task ChangeAsync(Func<DatabaseLifecycle, Task> change)
+    {
+        CallerContext.Leave();
+        try
+        {
+            await change((Server.Databases ?? throw DatabaseException.NoSql()).Lifecycle);
+        }
+        catch (DatabaseException refused)
+        {
+            throw new InvalidOperationException(refused.Message, refused);
+        }
+    }
 
     private static async Task<GraftTestServer> StartCoreAsync(
         GraftTestServerOptions options,

@@ -35,6 +35,23 @@ internal static class DatabaseCalls
         ];
     }
 
+    /// <summary>Returns the database with a name or an ID, in whatever state it is.</summary>
+    internal static async Task<DatabaseInfo> FindAsync(
+        Invocation run,
+        string? name,
+        GroupId? id,
+        CancellationToken cancellation
+    ) =>
+        (await ListAsync(run, cancellation)).FirstOrDefault(each =>
+            each.Id == id || GroupNames.Comparer.Equals(each.Name, name)
+        )
+        ?? throw new FailureException(
+            new Failure(FailureCode.Refused, $"database '{name ?? id.ToString()}' not found")
+            {
+                Hints = [$"graft database list{run.Seeds.CommandSuffix}"],
+            }
+        );
+
     /// <summary>Creates a database, and waits until it is open.</summary>
     internal static async Task<DatabaseInfo> CreateAsync(
         Invocation run,

@@ -116,23 +116,10 @@ internal static class DatabaseVerb
             throw Failure.Usage("specify either a name or --database-id", "graft database drop NAME");
         }
 
-        if (name is null ? id == GraftNode.DefaultGroup : GroupNames.IsDefault(Checked(name)))
-        {
-            throw Refuse("the default database can't be dropped");
-        }
-
-        return (await DatabaseCalls.ListAsync(run, cancellation)).FirstOrDefault(each =>
-            each.Id == id || GroupNames.Comparer.Equals(each.Name, name)
-        ) ?? throw Refuse($"database '{name ?? id.ToString()}' not found");
-
-        FailureException Refuse(string message) =>
-            new(
-                new Failure(FailureCode.Refused, message)
-                {
-                    Outcome = Outcome.NotApplied,
-                    Hints = [$"graft database list{run.Seeds.CommandSuffix}"],
-                }
-            );
+        bool isDefault = name is null ? id == GraftNode.DefaultGroup : GroupNames.IsDefault(Checked(name));
+        return isDefault
+            ? throw new FailureException(new Failure(FailureCode.Refused, "the default database can't be dropped"))
+            : await DatabaseCalls.FindAsync(run, name, id, cancellation);
     }
 
     private static async Task<int> ListAsync(Invocation run, CancellationToken cancellation)

@@ -39,11 +39,14 @@ internal static class LogSkip
         return verbs.With(verb, async (run, cancellation) =>
         {
             LogIndex entryIndex = EntryNumber.Read(run.Typed.GetValue(index), "skip")!.Value;
-            GroupId group = groupOption.Read(run) ?? GraftNode.DefaultGroup;
+            GroupId group = await FindGroupAsync(run, groupOption.Read(run), cancellation);
             bool isDefault = group == GraftNode.DefaultGroup;
 
-            // The HTTP API serves only the default group's log.
-            LogRow? entry = isDefault ? await FindAsync(run, entryIndex, cancellation) : null;
+            // The HTTP API serves only the logs of databases.
+            LogRow? entry =
+                isDefault || GroupNames.IsAssigned(group)
+                    ? await FindAsync(run.ForGroup(group), entryIndex, cancellation)
+                    : null;
             if (run.Typed.GetValue(dryRun))
             {
                 await run.Terminal.Out.WriteAsync(entry?.Whole(run.IsJson) ?? DescribeUnavailable(group, entryIndex));
@@ -77,6 +80,21 @@ internal static class LogSkip
 
             return 0;
         });
+    }
+
+    private static async Task<GroupId> FindGroupAsync(Invocation run, GroupId? typed, CancellationToken cancellation)
+    {
+        if (typed is not null && run.DatabaseFlag is not null)
+        {
+            throw Failure.Usage("--group can't be used with --database");
+        }
+
+        return typed
+            ?? (
+                run.Database is { } name
+                    ? (await DatabaseCalls.FindAsync(run, name, null, cancellation)).Id
+                    : GraftNode.DefaultGroup
+            );
     }
 
     private static async Task<LogIndex> SkipAsync(

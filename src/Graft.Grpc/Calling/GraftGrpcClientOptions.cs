@@ -52,7 +52,7 @@ public sealed class GraftGrpcClientOptions
             "contain only URLs that start with http:// or https://"
         );
         Check(
-            GroupNames.IsDefault(Database) || GroupNames.IsValid(Database!),
+            GroupNames.IsDefault(Database) || GroupNames.IsValid(Database),
             nameof(Database),
             $"be {GroupNames.Syntax}"
         );

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Graft.Network;
 
 namespace Graft.Sqlite;
 
@@ -11,16 +10,11 @@ internal static class DatabaseNames
     // These follow the name in a libSQL URL, so a URL that lacks the name must not select a database.
     private static readonly string[] Reserved = ["v1", "v2", "v3", "v3-protobuf"];
 
-    internal static bool IsDefault([NotNullWhen(false)] string? name) =>
-        string.IsNullOrEmpty(name)
-        || name.Equals(Default, StringComparison.OrdinalIgnoreCase)
-        || name.Equals("main", StringComparison.OrdinalIgnoreCase);
+    internal static bool IsDefault([NotNullWhen(false)] string? name) => GroupNames.IsDefault(name);
 
     /// <summary>Returns the error for a malformed name, or null if the name is valid.</summary>
     internal static string? FindProblem(string name) =>
-        !GroupNames.IsValid(name)
-            ? $"The database name is invalid. Use 1 to {GroupNames.LengthMax} ASCII letters, digits, '_', '-' and '.', "
-                + "starting with a letter or digit."
+        !GroupNames.IsValid(name) ? $"The database name is invalid. Use {GroupNames.Syntax}."
         : Reserved.Contains(name, StringComparer.OrdinalIgnoreCase)
             ? $"The database name '{name}' is reserved, because it is part of libSQL's URLs. Use another name."
         : null;

@@ -137,6 +137,16 @@ export function sentence(error) {
   return names.in(error instanceof Error ? error.message : String(error));
 }
 
+/**
+ * The named database that this tab shows; null for the default. It is in the URL so that links preserve it. Commands
+ * to copy include the name, so invalid characters become `%`, which is harmless in a shell and matches no database.
+ */
+export const namedDatabase =
+  new URLSearchParams(globalThis.location?.search).get('db')?.replace(/[^\w.-]/g, '%') || null;
+
+/** The option that makes a suggested command act on this tab's database. */
+export const databaseFlag = namedDatabase ? ` --database ${namedDatabase}` : '';
+
 const databaseKey = 'graft database';
 
 /** @returns {string | null} The database of a graft run application that this tab shows; null for the default. */
@@ -161,7 +171,9 @@ export function chooseDatabase(name) {
  */
 export function address(path, query = {}) {
   const isOfData = /^\/(db\/|api\/v1\/(schema|plan)$)/.test(path);
-  const parts = Object.entries(/** @type {Query} */ ({ database: isOfData ? chosenDatabase() : null, ...query }))
+  const isOfCluster = /^\/api\/v1\/(cluster|databases|events|leader|login|members|metrics|timeline)\b/.test(path);
+  const database = isOfCluster ? null : (namedDatabase ?? (isOfData ? chosenDatabase() : null));
+  const parts = Object.entries(/** @type {Query} */ ({ database, ...query }))
     .filter(([, value]) => value !== undefined && value !== null && value !== false)
     .map(
       ([name, value]) => encodeURIComponent(name) + (value === true ? '' : `=${encodeURIComponent(String(value))}`),
@@ -187,7 +199,7 @@ async function sentenceOf(response) {
     }
   }
 
-  // Strip the group name (there is only one group) and the prefix that exists for rqlite clients.
+  // Strip the default group's ID and the prefix that exists for rqlite clients.
   const plain = text.replace(/^leader not found: /, '').replace(/( of)? g1\b/g, '');
   return plain
     ? plain[0].toUpperCase() + plain.slice(1)

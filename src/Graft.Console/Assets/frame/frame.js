@@ -10,6 +10,7 @@ import { has, isReadOnly, live, member, togglePause, watch } from '../core/live.
 import { open } from '../core/page.js';
 import { parse, to } from '../core/router.js';
 import { change, settings } from '../core/settings.js';
+import { databaseSelector } from './databases.js';
 import { handOver, keepLink } from './handover.js';
 import { icon } from './icons.js';
 import { loginPage, takeLink } from './login.js';
@@ -171,6 +172,7 @@ function bar() {
       h('img', { src: 'icon.svg', alt: '', width: 20, height: 20 }),
       'Graft',
     ),
+    databaseSelector(),
     freshness(),
     h(
       'div.tools',

@@ -41,7 +41,7 @@ export function keepLink() {
 export function placeAt(address, hash = location.hash) {
   const place = hash.replace(/^#/, '') || '/';
   const target = link ? to('login', { t: link, to: place }) : `#${place}`;
-  return `${location.protocol}//${address}${location.pathname}${target}`;
+  return `${location.protocol}//${address}${location.pathname}${location.search}${target}`;
 }
 
 /** Renders the banner shown while the serving node is unresponsive; null otherwise. */

@@ -1,7 +1,7 @@
 // @ts-check
 // The backups page: downloads and restores full copies of the database.
 
-import { address, get } from '../core/api.js';
+import { address, databaseFlag, get } from '../core/api.js';
 import { command, heading, notice, panel, when } from '../core/blocks.js';
 import { tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
@@ -146,10 +146,10 @@ export default function backups(page) {
               'details',
               h('summary', 'Schedule nightly backups'),
               h('p', "Nodes don't store these backups. Download one with this command, and keep it off the cluster:"),
-              command(`graft backup orders-$(date +%F).db -c ${servingNode()?.address ?? location.host}`),
+              command(`graft backup orders-$(date +%F).db ${target()}`),
               h('p', 'On Linux, add this line with ', h('code', 'crontab -e'), ' to run it every night at 03:17:'),
               command(
-                `17 3 * * * graft backup $HOME/orders-$(date +\\%F).db -c ${servingNode()?.address ?? location.host}`,
+                `17 3 * * * graft backup $HOME/orders-$(date +\\%F).db ${target()}`,
               ),
             ),
           ),
@@ -199,4 +199,9 @@ function applicationPanel(node) {
     h('p', 'A restore stops the application, replaces its data, and starts it again:'),
     command(`graft restore BACKUP -c ${node}`),
   );
+}
+
+/** Returns the options that make a command act on this cluster and database. */
+function target() {
+  return `-c ${servingNode()?.address ?? location.host}${databaseFlag}`;
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // The row changes page: a live list of the latest changes, and the state of the webhooks.
 
-import { ApiError, call, get, sentence } from '../core/api.js';
+import { ApiError, call, databaseFlag, get, sentence } from '../core/api.js';
 import { command, failure, heading, notice, panel, table } from '../core/blocks.js';
 import { h } from '../core/dom.js';
 import { clock } from '../core/format.js';
@@ -208,5 +208,5 @@ export default function changes(page) {
 
 function offNotice() {
   const node = servingNode()?.address ?? location.host;
-  return notice('info', h('p', off), command(`graft configuration set changes=on -c ${node}`));
+  return notice('info', h('p', off), command(`graft configuration set changes=on -c ${node}${databaseFlag}`));
 }

@@ -1,7 +1,7 @@
 // @ts-check
 // The log page: a live, filterable view of committed Raft log entries.
 
-import { get, sentence } from '../core/api.js';
+import { get, namedDatabase, sentence } from '../core/api.js';
 import { heading, notice } from '../core/blocks.js';
 import { copy } from '../core/dialog.js';
 import { h } from '../core/dom.js';
@@ -39,6 +39,13 @@ export default function log(page) {
   let lastFetch = 0;
   const filter = { kind: query.type ?? '', text: query.q ?? '', showsOwn: query.own === '1' };
 
+  // The live status describes only the default database.
+  const own = namedDatabase
+    ? page.load(signal => get('/status', { query: { key: 'store.raft.commit_index' }, signal }))
+    : null;
+  const committed = () => (own ? own.data : live.cluster?.commit);
+  own && page.every(1000, own.reload);
+
   /** @param {Record<string, any>} request @param {'new' | 'old'} side */
   const fetch = async (request, side) => {
     isBusy = true;
@@ -62,7 +69,7 @@ export default function log(page) {
   /** The minimum interval between fetches of new entries, in milliseconds. */
   let pause = 1000;
   const follow = async () => {
-    const commit = live.cluster?.commit ?? 0;
+    const commit = committed() ?? 0;
     const last = entries[0]?.index ?? 0;
     if (
       isTail &&
@@ -176,10 +183,10 @@ export default function log(page) {
     render() {
       const shown = entries.filter(entry => matches(entry, filter));
       const lines = isReading() ? shown : shown.slice(0, Math.ceil(innerHeight / lineHeight) + linesBelow);
-      const waiting = (live.cluster?.commit ?? 0) - (entries[0]?.index ?? 0);
+      const waiting = (committed() ?? 0) - (entries[0]?.index ?? 0);
       const last = entries.at(-1)?.index ?? 0;
       return [
-        heading('Raft log', h('span.quiet', `${count(live.cluster?.commit)} entries committed`)),
+        heading('Raft log', h('span.quiet', `${count(committed())} entries committed`)),
         h(
           'form.filter-bar',
           { role: 'search', onsubmit: (/** @type {Event} */ event) => event.preventDefault() },

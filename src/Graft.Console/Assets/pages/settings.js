@@ -1,5 +1,5 @@
 // @ts-check
-import { del, get, sentence } from '../core/api.js';
+import { databaseFlag, del, get, sentence } from '../core/api.js';
 import { command, heading, panel, pending, when } from '../core/blocks.js';
 import { tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
@@ -139,6 +139,6 @@ function clusterPanel({ replication, time_zone, drop_table_cascade, changes, set
       ]),
     ),
     h('p.quiet', `Foreign keys are ${fk_constraints}. To change a setting, run:`),
-    command(`graft configuration set NAME=VALUE -c ${servingNode()?.address ?? location.host}`),
+    command(`graft configuration set NAME=VALUE${databaseFlag} -c ${servingNode()?.address ?? location.host}`),
   );
 }

@@ -2,7 +2,7 @@
 // The users page: users, their permissions, and tokens for applications.
 
 import '../sql/style.js';
-import { del, get, post, sentence } from '../core/api.js';
+import { del, get, namedDatabase, post, sentence } from '../core/api.js';
 import { command, failure, heading, notice, panel, pending, table } from '../core/blocks.js';
 import { ask, tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
@@ -276,9 +276,9 @@ function editUser(user, others) {
         h(
           'fieldset.permissions',
           h('legend', 'Permissions'),
-          Object.entries(general).map(([permission, title]) =>
-            box(permission, title, isAdmin && permission !== 'admin'),
-          ),
+          Object.entries(general)
+            .filter(([permission]) => !namedDatabase || permission !== 'admin')
+            .map(([permission, title]) => box(permission, title, isAdmin && permission !== 'admin')),
           tablesError && !isAdmin && notice('error', failure(tablesError)),
           tables.length > 0 &&
             !isAdmin &&

@@ -1,6 +1,7 @@
 // @ts-check
 // How to connect to the cluster from .NET, a libSQL client and curl.
 
+import { databaseFlag, namedDatabase } from '../core/api.js';
 import { command, panel } from '../core/blocks.js';
 import { h } from '../core/dom.js';
 
@@ -11,12 +12,13 @@ import { h } from '../core/dom.js';
  * which .NET clients connect to. HTTP clients use the URL of the `page`, which may be a proxy's.
  * @returns {[string, string][]}
  */
-export function connections(nodes, { page, usesTls, needsLogin }) {
-  const { origin, pathname } = new URL('..', page);
+export function connections(nodes, { page, usesTls, needsLogin }, database = namedDatabase) {
+  const { origin, pathname } = new URL(database ? `../dev/${database}/` : '..', page);
   const base = origin + pathname.replaceAll("'", '%27');
   const hosts = nodes.filter(node => node.address && node.role !== 'witness').map(node => node.address);
+  const target = `Host=${hosts.join(',')}${database ? `;Database=${database}` : ''}`;
   return [
-    ['.NET', `Host=${hosts.join(',')}${usesTls ? ';TLS=True' : ''}${needsLogin ? ';Token=TOKEN' : ''}`],
+    ['.NET', `${target}${usesTls ? ';TLS=True' : ''}${needsLogin ? ';Token=TOKEN' : ''}`],
     ['libSQL', pathname === '/' ? origin : base],
     ['HTTP', `curl ${needsLogin ? "-H 'Authorization: Bearer TOKEN' " : ''}-d '["SELECT 1"]' '${base}db/query'`],
   ];
@@ -31,6 +33,11 @@ export function connectPanel(nodes, access) {
       connections(nodes, access).map(([client, text]) => [h('dt', client), h('dd', command(text))]),
     ),
     access.needsLogin &&
-      h('p.quiet', 'Get a TOKEN with ', h('code', 'graft token create'), '. A libSQL client takes it as authToken.'),
+      h(
+        'p.quiet',
+        'Get a TOKEN with ',
+        h('code', `graft token create${databaseFlag}`),
+        '. A libSQL client takes it as authToken.',
+      ),
   );
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // Identifies a file chosen for restore before the upload. Most unsuitable files are recognized by their header.
 
+import { databaseFlag } from '../core/api.js';
 import { size } from '../core/format.js';
 
 /**
@@ -74,7 +75,7 @@ export async function examine(file, name) {
     ? { kind: 'sql', body: file, note: '' }
     : refuse(
         `${name} is not an SQLite database or an SQL dump. To import CSV or JSON rows into a table, run:`,
-        `graft import ${/^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`}`,
+        `graft import${databaseFlag} ${/^[\w.-]+$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`}`,
       );
 }
 

@@ -93,7 +93,7 @@ export async function read(statement, { rowsMax = 1000, level = reading.level, s
     return {
       ...answer,
       changed: null,
-      index: response.headers.get('X-Graft-Index'),
+      index: response.headers.get('X-Graft-Index')?.split('.').at(-1) ?? null,
       began,
       took: performance.now() - start,
     };
@@ -150,7 +150,7 @@ export async function write(statements, { signal, ownTransaction = false } = {})
     hasMore: false,
     error: each.error ?? null,
     changed: each.columns ? null : (each.rows_affected ?? 0),
-    index: response.headers.get('X-Graft-Index'),
+    index: response.headers.get('X-Graft-Index')?.split('.').at(-1) ?? null,
     began: took,
     took,
   }));
