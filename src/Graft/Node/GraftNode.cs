@@ -68,6 +68,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             DefaultTimeout = options.DefaultTimeout,
             Writes = new WriteScheduler(seams.Turns, seams.GroupTurns),
             Transfers = new LeadershipTransfers(runtime, options.DependentGroup),
+            HasNamedGroups = () => runtime.Registry.Live.Any(),
             Dependent = new DependentGroupGuard(runtime, options.DependentGroup),
         };
         CancellationToken stopping = _stopping.Token;
@@ -126,10 +127,14 @@ public sealed partial class GraftNode : IAsyncDisposable
         runtime.Meters.PriorityOf = _priorities.StateOf;
         runtime.Meters.CertificateTime = () =>
             CertificateExpires - DateTimeOffset.UnixEpoch.AddTicks(runtime.Clock.WallTicks);
+        runtime.Callbacks.GroupDeleted += _forwarder.Forget;
+        runtime.Callbacks.GroupDeleted += _addresses.Forget;
         runtime.Callbacks.Failed = OnOver;
     }
 
     internal NodeRuntime Runtime => _runtime;
+
+    internal NamedGroups NamedGroups => field ??= new NamedGroups(_runtime, _groupRequests, Handle);
 
     internal HealthMonitor Health { get; }
 

@@ -153,7 +153,7 @@ internal sealed partial class NodeRuntime
             _catalog.RecordStored([.. Snapshots.ListGroups(), .. _seams.ListStoredGroups?.Invoke() ?? []]);
             Scheduler.Post(new Ending(EraseDeleted));
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is DiskException or IOException or UnauthorizedAccessException)
         {
             Events?.Noted(GroupRegistry.First, $"The files of deleted groups could not be listed. {failure.Message}");
         }
@@ -239,7 +239,7 @@ internal sealed partial class NodeRuntime
             Callbacks.OnGroupDeleted(id);
             _seams.GroupDeleted?.Invoke(id);
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is DiskException or IOException or UnauthorizedAccessException)
         {
             Events?.Noted(
                 id,

@@ -74,6 +74,17 @@ public sealed record NodeSeams
     internal Func<GroupId, LogIndex>? NeedsAbove { get; init; }
 
     /// <summary>
+    /// Called when a deleted group's state machine is disposed and the group has durably left the log. Runs on the
+    /// thread for background I/O, possibly more than once for a group.
+    /// </summary>
+    internal Action<GroupId>? GroupDeleted { get; init; }
+
+    /// <summary>
+    /// Lists the groups that the host has files of, so that <see cref="GroupDeleted"/> is repeated after a crash.
+    /// </summary>
+    internal Func<IEnumerable<GroupId>>? ListStoredGroups { get; init; }
+
+    /// <summary>
     /// Gets the context that runs all of the node's work. If null, the node uses the thread pool and dedicated threads.
     /// </summary>
     public SynchronizationContext? Context
