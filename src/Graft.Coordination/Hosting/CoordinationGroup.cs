@@ -7,7 +7,7 @@ namespace Graft.Coordination;
 internal static class CoordinationGroup
 {
     /// <summary>The group ID. Applications must use other IDs for their own groups.</summary>
-    internal static readonly GroupId Id = new(1_000_000_000);
+    internal static readonly GroupId Id = HostedGroup.Reserved;
 
     /// <summary>Creates the group's state machine.</summary>
     internal static CoordinationMachine NewMachine() => new(NewParts);

@@ -27,6 +27,7 @@ internal static class GraftSection
         Number(nameof(NodeOptions.LeaderPriority), static (node, value) => node.LeaderPriority = value),
         Time(nameof(NodeOptions.LeaderPriorityDelay), static (node, value) => node.LeaderPriorityDelay = value),
         Time(nameof(NodeOptions.LeaderPriorityPause), static (node, value) => node.LeaderPriorityPause = value),
+        Flag(nameof(NodeOptions.SpreadLeaders), static (node, value) => node.SpreadLeaders = value),
         Time(nameof(NodeOptions.DefaultTimeout), static (node, value) => node.DefaultTimeout = value),
         Time(nameof(NodeOptions.OutagePatience), static (node, value) => node.OutagePatience = value),
         Time(nameof(NodeOptions.JoinTimeout), static (node, value) => node.JoinTimeout = value),

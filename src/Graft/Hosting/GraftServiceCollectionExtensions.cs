@@ -163,8 +163,17 @@ public static class GraftServiceCollectionExtensions
         Func<IServiceProvider, IStateMachine> machine
     )
     {
-        ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(machine);
+        return services.Declare(id, _ => new HostedGroup(id, machine));
+    }
+
+    internal static IServiceCollection Declare(
+        this IServiceCollection services,
+        GroupId id,
+        Func<GroupId, HostedGroup> describe
+    )
+    {
+        ArgumentNullException.ThrowIfNull(services);
         if (id == GraftNode.DefaultGroup)
         {
             throw new ArgumentException(
@@ -180,7 +189,7 @@ public static class GraftServiceCollectionExtensions
             ? throw new InvalidOperationException(
                 $"AddGraftGroup was already called for {id}. Each group must have a unique ID."
             )
-            : services.AddSingleton(new HostedGroup(id, machine));
+            : services.AddSingleton(describe(id));
     }
 
     private static TMachine CreateMachine<

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Graft;
 
@@ -15,6 +16,7 @@ internal sealed class HostedMachines(
 )
 {
     private readonly HostedGroup[] _groups = [.. groups];
+    private readonly HostedGroupSet[] _sets = [.. services.GetServices<HostedGroupSet>()];
 
     /// <summary>
     /// The groups that the cluster must create because this application has a state machine for them.
@@ -26,7 +28,7 @@ internal sealed class HostedMachines(
     /// <param name="configured">The groups listed in the options.</param>
     /// <returns>The state machine, or null if the application has none for the group.</returns>
     internal IStateMachine? New(GroupId id, IList<GroupId> configured) =>
-        Array.Find(_groups, group => group.Id == id) is { } known ? known.NewMachine(services)
+        HostedGroup.Find(id, _groups, _sets) is { } known ? known.NewMachine(services)
         : id == GraftNode.DefaultGroup || configured.Contains(id) ? first(services, id)
         : null;
 }

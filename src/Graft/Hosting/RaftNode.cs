@@ -16,14 +16,16 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
 {
     private readonly ITypedCodec<TCommand, TResult> _codec;
     private readonly HostedNode _hosted;
+    private readonly GroupId _id;
 
-    // Looking up the group takes a lock and allocates. The default group is never deleted or replaced.
+    // Looking up the group takes a lock and allocates. Only the default group, which is never deleted, is cached.
     private GraftGroup? _group;
 
     internal RaftNode(JsonTypeInfo<TCommand> commands, JsonTypeInfo<TResult> results, HostedNode hosted)
         : this(new JsonCodec<TCommand, TResult>(commands, results), hosted) { }
 
-    internal RaftNode(ITypedCodec<TCommand, TResult> codec, HostedNode hosted) => (_codec, _hosted) = (codec, hosted);
+    internal RaftNode(ITypedCodec<TCommand, TResult> codec, HostedNode hosted, GroupId? id = null) =>
+        (_codec, _hosted, _id) = (codec, hosted, id ?? GraftNode.DefaultGroup);
 
     /// <summary>Gets the underlying node, for untyped operations such as membership, leadership and status.</summary>
     /// <exception cref="InvalidOperationException">
@@ -36,13 +38,16 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     /// <exception cref="InvalidOperationException">
     /// The node has not started yet. Await <see cref="StartedAsync"/> first.
     /// </exception>
-    public GraftGroup Group => Node.Group();
+    /// <exception cref="RejectedException">This node doesn't have the group.</exception>
+    public GraftGroup Group => Node.NamedGroups.FindGroup(_id) ?? throw NoSuchGroup();
 
     /// <inheritdoc/>
-    public CancellationToken Leadership => _hosted.Node?.Group().Leadership ?? new CancellationToken(canceled: true);
+    public CancellationToken Leadership => Running?.Leadership ?? new CancellationToken(canceled: true);
 
     /// <inheritdoc/>
-    public int ActiveVersion => _hosted.Node?.Group().ActiveVersion ?? 0;
+    public int ActiveVersion => Running?.ActiveVersion ?? 0;
+
+    private GraftGroup? Running => _hosted.Node?.NamedGroups.FindGroup(_id);
 
     /// <summary>Waits until the node has started and, if configured to, has joined the cluster.</summary>
     /// <param name="cancellation">Cancels the wait. The node continues to start.</param>
@@ -63,7 +68,7 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
 
         // Calling WriteAsync would allocate and resume a second async method for each command.
         byte[] bytes = _codec.WriteCommand(command);
-        GraftGroup group = _group ??= (await _hosted.UntilUpAsync(cancellation)).Group();
+        GraftGroup group = _group ?? await FindGroupAsync(cancellation);
         return _codec.ReadResult(await group.WriteCheckedAsync(bytes, cancellation));
     }
 
@@ -72,7 +77,7 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     {
         CallerContext.Leave();
         byte[] bytes = _codec.WriteCommand(command);
-        GraftGroup group = _group ??= (await _hosted.UntilUpAsync(cancellation)).Group();
+        GraftGroup group = _group ?? await FindGroupAsync(cancellation);
         WriteResult written = await group.WriteCheckedAsync(bytes, cancellation);
         return new WriteResult<TResult>(written.Index, _codec.ReadResult(written));
     }
@@ -85,10 +90,10 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
     )
     {
         CallerContext.Leave();
-        GraftNode node;
+        GraftGroup group;
         try
         {
-            node = await _hosted.UntilUpAsync(cancellation);
+            group = await FindGroupAsync(cancellation);
         }
         catch (RejectedException notStarted)
         {
@@ -100,7 +105,7 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
             );
         }
 
-        return (await node.Group().ResolveAsync(write, timeout).AsTask().WaitAsync(cancellation)).Index;
+        return (await group.ResolveAsync(write, timeout).AsTask().WaitAsync(cancellation)).Index;
     }
 
     /// <inheritdoc/>
@@ -113,14 +118,50 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(read);
         T result = default!;
-        GraftNode node = await _hosted.UntilUpAsync(cancellation);
-        await node.Group()
-            .VisitAsync(
-                machine => result = read((TMachine)((TypedStateMachine<TCommand, TResult>)machine).Machine),
-                consistency,
-                default,
-                cancellation
-            );
+        GraftGroup group = _group ?? await FindGroupAsync(cancellation);
+        await group.VisitAsync(
+            machine => result = read((TMachine)((TypedStateMachine<TCommand, TResult>)machine).Machine),
+            consistency,
+            default,
+            cancellation
+        );
         return result;
     }
+
+    // GraftNode.Group would start an empty group for a mistyped ID, and calls would wait for its leader in vain.
+    private async ValueTask<GraftGroup> FindGroupAsync(CancellationToken cancellation)
+    {
+        GraftNode node = await _hosted.UntilUpAsync(cancellation);
+        if (_id == GraftNode.DefaultGroup)
+        {
+            return _group = node.Group();
+        }
+
+        if (Running is null && !node.Runtime.IsDeleted(_id))
+        {
+            try
+            {
+                await node.NamedGroups.CatchUpAsync(default, cancellation);
+            }
+            catch (ReadFailedException failed)
+            {
+                throw new RejectedException(failed.Reason, $"Can't check whether {_id} exists. {failed.Message}");
+            }
+
+            if (node.Runtime.ListKnownGroups().Contains(_id))
+            {
+                node.Runtime.FindOrCreate(_id);
+            }
+        }
+
+        return Group;
+    }
+
+    private RejectedException NoSuchGroup() =>
+        new(
+            RejectReason.NoSuchGroup,
+            Node.Runtime.IsDeleted(_id)
+                ? GroupRequests.DescribeDeleted(_id)
+                : $"{_id} does not exist. Create it with RaftGroups.CreateAsync."
+        );
 }

@@ -4,11 +4,12 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Decides when leadership moves between healthy nodes: first by their <see cref="ILeaderWork"/>, and then by
-/// <see cref="NodeOptions.LeaderPriority"/>. No move stops any work, so the two never undo each other. Thread-safe.
+/// Decides when leadership moves between healthy nodes: first by their <see cref="ILeaderWork"/>, then by
+/// <see cref="NodeOptions.LeaderPriority"/>, and last to spread the leaders. No move stops any work or lowers the
+/// priority, so the three never undo each other. Thread-safe.
 /// </summary>
 /// <remarks>
-/// The preferred node asks for leadership, and the leader only responds. A node without a priority therefore does no
+/// The preferred node asks for leadership, and the leader only responds. By default, a node therefore does no
 /// periodic work, and a node that is down or partitioned can't interrupt the leader.
 /// </remarks>
 internal sealed class LeaderPlacement(NodeRuntime runtime, Endpoint endpoint, NodeOptions options)
@@ -22,6 +23,15 @@ internal sealed class LeaderPlacement(NodeRuntime runtime, Endpoint endpoint, No
     private volatile SortedDictionary<GroupId, LeadershipClaim> _claims = [];
     private volatile ILeaderWork? _work;
     private volatile Func<bool> _hasFailed = static () => false;
+    private LeaderBalance? _balance;
+
+    // Moving the default group or the work's group would restart the application's leader services.
+    private LeaderBalance Balance =>
+        LazyInitializer.EnsureInitialized(ref _balance, () =>
+            new LeaderBalance(runtime, id =>
+                options.SpreadLeaders && id != GroupRegistry.First && id != options.DependentGroup && id != _work?.Group
+            )
+        );
 
     /// <inheritdoc cref="GraftNode.DeclineLeadershipWhile"/>
     internal void DeclineWhile(Func<bool> hasFailed) => _hasFailed = hasFailed;
@@ -72,13 +82,14 @@ internal sealed class LeaderPlacement(NodeRuntime runtime, Endpoint endpoint, No
     internal async Task RunAsync(CancellationToken stopping)
     {
         TimeSpan interval = options.LeaderPriorityDelay / ChecksPerDelay;
-        while (options.LeaderPriority > 0)
+        while (options.LeaderPriority > 0 || options.SpreadLeaders)
         {
+            Balance.Recount();
             SortedDictionary<GroupId, LeadershipClaim> claims = [];
             foreach (GroupActor group in runtime.AllGroups().Where(group => group.Id != options.DependentGroup))
             {
                 claims[group.Id] = _claims.GetValueOrDefault(group.Id)
-                    ?? new LeadershipClaim(group, runtime, endpoint, options, WhyNotLead, WouldStopWorkAsync);
+                    ?? new LeadershipClaim(group, runtime, endpoint, options, Balance, WhyNotLead, WouldStopWorkAsync);
             }
 
             _claims = claims;
@@ -109,7 +120,11 @@ internal sealed class LeaderPlacement(NodeRuntime runtime, Endpoint endpoint, No
     /// <summary>Handles <see cref="CallMethod.ClaimLeadership"/>.</summary>
     /// <returns>Null if a transfer was attempted; otherwise the reason for the refusal.</returns>
     internal async Task<string?> YieldAsync(GroupActor group, NodeId claimant, Term term, int priority) =>
-        !Outranks(priority, options.LeaderPriority) ? "the leader's priority is not lower"
+        priority == options.LeaderPriority && Balance.IsMovable(group.Id)
+            ? await Balance.MoveAsync(group.Id, runtime.Identity.Node, claimant, () =>
+                group.YieldLeadershipAsync(claimant, term, options.LeaderPriorityDelay)
+            )
+        : !Outranks(priority, options.LeaderPriority) ? "the leader's priority is not lower"
         : group.Id == options.DependentGroup ? "the leader moves this group only together with the default group"
         : await WouldStopWorkAsync(group.Id, runtime.Identity.Node, claimant)
             ? "its application lacks a service or a job that the leader runs"

@@ -6,13 +6,14 @@ using Graft.Network;
 namespace Graft;
 
 /// <summary>
-/// Decides when this node takes over one group from a leader that has a lower priority (docs/internals/node.md, L1 to
-/// L6). Only <see cref="Obstacle"/> and <see cref="IsContender"/> are thread-safe.
+/// Decides when this node takes over one group from a leader that has a lower priority or too many groups
+/// (docs/internals/node.md, L1 to L7). Only <see cref="Obstacle"/> and <see cref="IsContender"/> are thread-safe.
 /// </summary>
 /// <param name="group">The group.</param>
 /// <param name="runtime">This node's groups.</param>
 /// <param name="endpoint">The transport to other nodes.</param>
 /// <param name="options">The priority and the delays.</param>
+/// <param name="balance">Decides between equal priorities.</param>
 /// <param name="whyNotLead">Returns why this node must not take over any group, or null.</param>
 /// <param name="wouldStopWork">Returns whether a group's leader has work that a claimant lacks.</param>
 internal sealed class LeadershipClaim(
@@ -20,6 +21,7 @@ internal sealed class LeadershipClaim(
     NodeRuntime runtime,
     Endpoint endpoint,
     NodeOptions options,
+    LeaderBalance balance,
     Func<string?> whyNotLead,
     Func<GroupId, NodeId, NodeId, Task<bool>> wouldStopWork
 )
@@ -39,6 +41,7 @@ internal sealed class LeadershipClaim(
     private bool _hasClaimed;
     private bool _hasQueried;
     private bool _isOutranked;
+    private bool _isTied;
     private volatile bool _isContender;
     private volatile string _obstacle = "";
 
@@ -57,7 +60,10 @@ internal sealed class LeadershipClaim(
     {
         try
         {
-            (_obstacle, _isContender) = await AdvanceAsync(stopping);
+            (string obstacle, _isContender) = await AdvanceAsync(stopping);
+
+            // Uneven leaders are no reason to alert an operator.
+            _obstacle = _isTied || options.LeaderPriority == 0 ? "" : obstacle;
         }
         catch (RejectedException)
         {
@@ -73,7 +79,7 @@ internal sealed class LeadershipClaim(
         if (_observed != (reign, view.Term))
         {
             (_observed, _since, _hasQueried, _isOutranked) = ((reign, view.Term), Now, false, false);
-            _refusal = "";
+            (_refusal, _isTied) = ("", false);
         }
 
         if (view.Role == Role.Leader)
@@ -106,6 +112,11 @@ internal sealed class LeadershipClaim(
         if (_isOutranked)
         {
             return ("", false);
+        }
+
+        if (_isTied && !balance.IsUneven(leader, runtime.Identity.Node))
+        {
+            return StartOver("");
         }
 
         if ((whyNotLead() ?? await group.WhyUnfitToLeadAsync()) is { } unfit)
@@ -181,7 +192,17 @@ internal sealed class LeadershipClaim(
             return Refused("it has not caught up with the leader");
         }
 
-        return Refused(whyNotLead() ?? await RequestAsync(leader, view.Term));
+        return Refused(
+            whyNotLead()
+                ?? await (
+                    _isTied
+                        ? balance.MoveAsync(group.Id, leader, runtime.Identity.Node, () =>
+                            RequestAsync(leader, view.Term)
+                        )
+                        : RequestAsync(leader, view.Term)
+                )
+                ?? ""
+        );
     }
 
     private async Task<(string? Obstacle, bool HasRival)> QueryVotersAsync(
@@ -209,7 +230,9 @@ internal sealed class LeadershipClaim(
             .Max();
         _pause = pause > TimeSpan.Zero ? (leader, Now + pause) : _pause;
         MemberProfile? ofLeader = Array.IndexOf(voters, leader) is >= 0 and int at ? replies[at].Profile : null;
-        _isOutranked = ofLeader is not null && !LeaderPlacement.Outranks(options.LeaderPriority, ofLeader.Priority);
+        _isTied = ofLeader?.Priority == options.LeaderPriority && balance.IsMovable(group.Id);
+        _isOutranked =
+            ofLeader is not null && !_isTied && !LeaderPlacement.Outranks(options.LeaderPriority, ofLeader.Priority);
 
         // An older release doesn't report requested transfers, which a takeover could therefore undo.
         string? obstacle =
@@ -246,7 +269,7 @@ internal sealed class LeadershipClaim(
     }
 
     // Not canceled by a shutdown, which must wait for the outcome so that it can transfer leadership back.
-    private async Task<string> RequestAsync(NodeId leader, Term term)
+    private async Task<string?> RequestAsync(NodeId leader, Term term)
     {
         byte[] body = new byte[sizeof(ulong) + sizeof(int)];
         BinaryPrimitives.WriteUInt64LittleEndian(body, term.Value);
@@ -278,7 +301,11 @@ internal sealed class LeadershipClaim(
             return "the leadership transfer failed";
         }
 
-        runtime.Events?.TookOver(group.Id, leader, options.LeaderPriority);
-        return "";
+        if (!_isTied)
+        {
+            runtime.Events?.TookOver(group.Id, leader, options.LeaderPriority);
+        }
+
+        return null;
     }
 }

@@ -201,6 +201,11 @@ public sealed class NodeOptions
     public TimeSpan LeaderPriorityPause { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
+    /// Gets or sets whether nodes of equal priority share the leadership of the groups evenly. Set it on all nodes.
+    /// </summary>
+    public bool SpreadLeaders { get; set; }
+
+    /// <summary>
     /// A group whose leadership the host moves along with the default group's. Priorities never move this group, and
     /// the node takes over only once it could lead this group too.
     /// </summary>
