@@ -47,7 +47,7 @@ internal sealed class ExecutorHost
     /// <summary>The budget that executions are charged to; null if there is none.</summary>
     internal SqliteMemory? Memory { get; init; }
 
-    /// <summary>The budget of a database that is one of many, and must keep little while idle; otherwise null.</summary>
+    /// <summary>The budget of a named database, which must keep little while idle; otherwise null.</summary>
     internal SharedPageBudget? SharedPages { get; init; }
 
     /// <summary>Pins the newest committed version of the database, from any thread. Null before the switch.</summary>

@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>The temporary file space used by one principal's queries.</summary>
+/// <summary>Counts the temporary space that one principal, or a whole node, uses. Thread-safe.</summary>
 internal sealed class TemporaryShare
 {
     private long _used;

@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>Counts the transactions of all databases of a node, except for holders of a write lock. Thread-safe.</summary>
+/// <summary>Counts the transactions of all databases of a node, except for lock holders. Thread-safe.</summary>
 internal sealed class TransactionSlots
 {
     // A database may always have this many, so that busy databases can't lock it out.

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft;
 
@@ -108,7 +109,7 @@ internal sealed partial class GroupActor
             IsRestoring = isAlive && _apply.IsRestoring,
             AwaitsSnapshot = isAlive && _core.AwaitsSnapshot,
             Progress = isAlive && !Planted.ReadinessLatches ? Fitness.Progress : Impairment.None,
-            IsOutOfService = isAlive && (Fitness.IsHaltedEverywhere || Fitness.IsUnstarted),
+            IsOutOfService = isAlive ? Fitness.IsExemptFromReadiness : GroupNames.IsAssigned(Id),
             ClockExcess = lag < TimeSpan.Zero ? -lag : TimeSpan.Zero,
             LogTimeExcess = isAlive ? MeasureLogTime(lag) : TimeSpan.Zero,
             Halted = view.Halted,

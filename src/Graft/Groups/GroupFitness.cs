@@ -41,6 +41,19 @@ internal sealed class GroupFitness(
     /// <summary>Whether this group is optional, and this node has never received an entry from a leader.</summary>
     internal bool IsUnstarted => _isUnstarted;
 
+    /// <summary>Whether a running node is ready even if it can't serve this group. Read only in a turn.</summary>
+    /// <remarks>
+    /// Named groups belong to separate tenants, and are created at any time. A node that is cut off has no leader in
+    /// the default group either.
+    /// </remarks>
+    internal bool IsExemptFromReadiness =>
+        _isHaltedEverywhere
+        || _isUnstarted
+        || (
+            GroupNames.IsAssigned(settings.Group)
+            && (core.Leader is null || (apply.Applied == LogIndex.Zero && apply.Halted is null))
+        );
+
     /// <summary>The oldest log write that isn't durable yet, unless it waits for disk space.</summary>
     internal PendingSince LogWrite { get; } = new();
 

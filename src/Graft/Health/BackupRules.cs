@@ -12,7 +12,13 @@ internal static class BackupRules
         "[Make a backup](backup.md)."
     );
 
-    internal static readonly RuleSet Rules = new(Evaluate, [Backup]);
+    /// <summary>The named database that has gone without a backup for the longest time.</summary>
+    internal static readonly Fact OldestDatabase = new("backup-oldest-database");
+
+    /// <summary>The time since that database's last backup, or else since its creation.</summary>
+    internal static readonly Fact OldestTicks = new("backup-oldest-age");
+
+    internal static readonly RuleSet Rules = new(static facts => Evaluate(facts).Concat(OfNamed(facts)), [Backup]);
 
     /// <summary>Returns the latest backup's age by the clock of the node that recorded it, or null if none.</summary>
     internal static TimeSpan? FindAge(List<NodeVitals> nodes)
@@ -27,6 +33,26 @@ internal static class BackupRules
         }
 
         return least;
+    }
+
+    // A node misses the backups that are made while it is down, so the best report counts.
+    private static IEnumerable<Condition> OfNamed(ClusterFacts facts)
+    {
+        if (
+            facts.Vitals.FindAll(static each => OldestTicks.Number(each) is not null) is [_, ..] nodes
+            && nodes.TrueForAll(static each => each.Archive.Length == 0)
+            && nodes.MinBy(OldestTicks.Number) is var best
+            && new TimeSpan(OldestTicks.Number(best) ?? 0) is var age
+            && age > facts.BackupAgeMax
+        )
+        {
+            string? name = OldestDatabase.Text(best);
+            yield return Backup.Warning(
+                $"database {name} has not been backed up for {Durations.Roughly(age)}",
+                "each database needs its own backups, unless the cluster has an archive",
+                $"graft backup FILE --database {name}{facts.CommandSuffix}"
+            );
+        }
     }
 
     private static IEnumerable<Condition> Evaluate(ClusterFacts facts)

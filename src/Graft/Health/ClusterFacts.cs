@@ -18,6 +18,9 @@ internal sealed record ClusterFacts(Membership Membership, IReadOnlyList<MemberF
     /// <summary>The application's other groups.</summary>
     internal IReadOnlyList<GroupFacts> Others { get; init; } = [];
 
+    /// <summary>Returns the name of a group's database, if the observer knows it.</summary>
+    internal Func<GroupId, string?>? FindGroupName { get; init; }
+
     /// <summary>Why <see cref="Others"/> couldn't be listed, or null if they were.</summary>
     internal string? WhyGroupsUnknown { get; init; }
 

@@ -80,7 +80,7 @@ internal static class GroupRules
 
     private static Condition Complete(Condition found, ClusterFacts facts)
     {
-        string reason = $"{MemberText.Groups(found.Groups)}: {found.Reason}";
+        string reason = $"{MemberText.Groups(found.Groups, facts.FindGroupName)}: {found.Reason}";
         string command = found.Command + facts.CommandSuffix;
         return found with { Reason = reason, Summary = reason, Command = command, Hint = $"{found.Remedy}: {command}" };
     }

@@ -35,7 +35,11 @@ internal static class MemberText
         Names(reports.Select(static report => report.Member));
 
     /// <summary>Names the first few groups, and counts the rest.</summary>
-    internal static string Groups(IReadOnlyCollection<GroupId> groups) =>
-        $"{(groups.Count == 1 ? "group" : "groups")} {string.Join(", ", groups.Take(GroupsMax))}"
+    /// <param name="groups">The groups.</param>
+    /// <param name="findName">Returns the name of a group's database. Without a name, the ID is shown.</param>
+    internal static string Groups(IReadOnlyCollection<GroupId> groups, Func<GroupId, string?>? findName = null) =>
+        (groups.Count > 0 && groups.All(GroupNames.IsAssigned) ? "database" : "group")
+        + (groups.Count == 1 ? " " : "s ")
+        + string.Join(", ", groups.Take(GroupsMax).Select(id => findName?.Invoke(id) ?? id.ToString()))
         + (groups.Count > GroupsMax ? $" and {Words.Number(groups.Count - GroupsMax)} more" : "");
 }

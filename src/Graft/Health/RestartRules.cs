@@ -103,7 +103,7 @@ internal static class RestartRules
         {
             string scope = needing.Exists(group => group == facts.Default || group == facts.Pages)
                 ? ""
-                : $" in {MemberText.Groups(needing.ConvertAll(static group => group.Id))}";
+                : $" in {MemberText.Groups(needing.ConvertAll(static group => group.Id), facts.FindGroupName)}";
             return Spare.Failing(
                 $"without {member.Name}, writes would stop{scope}",
                 needing.Exists(static group => VoterCount.Of(group.View!).Voters < 3)

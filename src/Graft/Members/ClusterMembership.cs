@@ -74,6 +74,25 @@ internal sealed class ClusterMembership(
             );
     }
 
+    /// <summary>Has all groups check a change, and adds the first refusal to the default group's plan.</summary>
+    internal async Task<MembersPlan> CompletePlanAsync(
+        MembersPlan plan,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            timeout = timeout > TimeSpan.Zero ? timeout : requests.DefaultTimeout;
+            await new ClusterChange(_routes, plan.Request, timeout, cancellation).PlanAsync();
+            return plan;
+        }
+        catch (MembershipRefusedException refused)
+        {
+            return plan with { Refusal = refused.Refusal, Why = refused.Message };
+        }
+    }
+
     /// <summary>Serves a request with <see cref="MembersRequest.AllGroups"/> on the default group's leader.</summary>
     internal async Task<WriteResult> ServeAsync(GroupActor first, MembersRequest request, TimeSpan timeout)
     {

@@ -45,6 +45,7 @@ internal sealed class FactCollector(NodeRuntime runtime, LeaderRequests leaders,
             {
                 HearsLeader = status.Leader is not null,
                 Others = [.. (await others).OfType<GroupFacts>()],
+                FindGroupName = group => runtime.Registry.Find(group)?.Name,
                 Pages = facts.Pages ?? (facts.HasProgram ? new(pageGroup ?? default, null) : null),
             }
         );
@@ -70,8 +71,20 @@ internal sealed class FactCollector(NodeRuntime runtime, LeaderRequests leaders,
     private bool IsCovered(GroupActor group) =>
         group.Id != GroupRegistry.First
         && group.Id != pageGroup
+        && !IsInTransition(group)
         && group.View is { Removed: null } and ({ Role: Role.Leader } or { Leader: null })
         && group.View.Membership.Contains(runtime.Identity.Node);
+
+    // A database that is being created or dropped has no leader for a moment.
+    private bool IsInTransition(GroupActor group) =>
+        GroupNames.IsAssigned(group.Id)
+        && (
+            runtime.IsDeleted(group.Id)
+            || (
+                group.View is { Leader: null, Applied.Value: <= 1 }
+                && group.Fitness.LeaderState.AgeAt(runtime.Clock.Now) < GroupFitness.Limit
+            )
+        );
 
     // Returns null if another node has become the group's leader meanwhile.
     private async Task<GroupFacts?> DescribeAsync(GroupActor group) =>

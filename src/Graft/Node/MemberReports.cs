@@ -50,6 +50,12 @@ internal sealed class MemberReports
 
     private NodeId Self => _runtime.Identity.Node;
 
+    /// <summary>Returns the report for a group's clients. Those of a named group learn nothing about others.</summary>
+    internal ValueTask<NodeVitals> DescribeAsync(GroupId group) =>
+        GroupNames.IsAssigned(group)
+            ? _runtime.Callbacks.DescribeNamedGroup?.Invoke(group) ?? new(new NodeVitals())
+            : Vitals();
+
     /// <summary>Sends a notification to the applications on all other members.</summary>
     /// <returns>The number of members that accepted the notification.</returns>
     internal async Task<int> NotifyAsync(
@@ -156,30 +162,36 @@ internal sealed class MemberReports
         foreach (GroupActor group in _runtime.AllGroups())
         {
             GroupView view = group.View;
-            snapshotFailure ??= group.SnapshotFailure is { } failure ? $"{group.Id}: {failure}" : null;
+            snapshotFailure ??= group.SnapshotFailure is { } failure ? $"{NameOf(group)}: {failure}" : null;
             bool isHalted = view.Halted is not null && !group.Fitness.IsHaltedEverywhere;
             bool isWorse = isHalted ? !vitals.IsHalted : vitals is { Trouble.Length: 0, IsHalted: false };
             if (isWorse && (view.Halted?.Message ?? view.Divergence) is { } trouble)
             {
-                vitals = vitals with { Trouble = _runtime.Names.In(trouble), IsHalted = isHalted };
+                vitals = vitals with { Trouble = _runtime.Names.In(Either("", trouble, group)), IsHalted = isHalted };
             }
 
             if (group.OnDisk is IExecutingStateMachine machine)
             {
                 vitals = vitals with
                 {
-                    ExecutorProblem = Either(vitals.ExecutorProblem, group.Execution?.Problem),
-                    RefusedCommand = Either(vitals.RefusedCommand, group.Execution?.Refusal),
-                    BlockingWork = Either(vitals.BlockingWork, machine.BlockingWork),
-                    Damage = Either(vitals.Damage, machine.Damage),
+                    ExecutorProblem = Either(vitals.ExecutorProblem, group.Execution?.Problem, group),
+                    RefusedCommand = Either(vitals.RefusedCommand, group.Execution?.Refusal, group),
+                    BlockingWork = vitals.BlockingWork.Length > 0 ? vitals.BlockingWork : machine.BlockingWork ?? "",
+                    Damage = Either(vitals.Damage, machine.Damage, group),
                 };
             }
         }
 
         return SnapshotRules.Failure.Set(vitals, snapshotFailure);
 
-        static string Either(string first, string? second) => first.Length > 0 ? first : second ?? "";
+        string Either(string first, string? second, GroupActor group) =>
+            first.Length > 0 || string.IsNullOrEmpty(second) ? first
+            : GroupNames.IsAssigned(group.Id) ? $"{NameOf(group)}: {second}"
+            : second;
     }
+
+    private string NameOf(GroupActor group) =>
+        _runtime.Registry.Find(group.Id) is { } named ? $"database {named.Name}" : group.Id.ToString();
 
     private NodeVitals WithDisk(NodeVitals vitals)
     {
@@ -200,8 +212,9 @@ internal sealed class MemberReports
     {
         try
         {
-            GroupInfo known = await _runtime.Find(id)!.DescribeAsync();
-            return new MemberReport(Self, known, await Vitals(), null);
+            return _runtime.Find(id) is { } group
+                ? new MemberReport(Self, await group.DescribeAsync(), await DescribeAsync(id), null)
+                : new MemberReport(Self, null, null, $"{Self} does not host {id}.");
         }
         catch (RejectedException rejection)
         {

@@ -43,7 +43,7 @@ internal sealed class NodeFitness(NodeRuntime runtime)
     internal bool IsOutOfService(GroupActor group) =>
         group.Fitness.IsHaltedEverywhere
         || (
-            group.Fitness.IsUnstarted
+            (group.Fitness.IsUnstarted || (GroupNames.IsAssigned(group.Id) && group.View.Leader is null))
             && group.View.Membership.Contains(runtime.Identity.Node)
             && HasSettled(group)
             && runtime.Find(GroupRegistry.First) is { View.Leader: not null } first
@@ -72,7 +72,10 @@ internal sealed class NodeFitness(NodeRuntime runtime)
         vitals = MachineRules.DiskDelayTicks.Set(vitals, DiskDelay.Ticks);
         vitals = MachineRules.DiskError.Set(vitals, Disk.Error);
         vitals = FitnessRules.FsyncTicks.Set(vitals, Disk.Latency.Ticks);
-        vitals = FitnessRules.HaltedGroups.Set(vitals, halted.Length > 0 ? MemberText.Groups(halted) : null);
+        vitals = FitnessRules.HaltedGroups.Set(
+            vitals,
+            halted.Length > 0 ? MemberText.Groups(halted, id => runtime.Registry.Find(id)?.Name) : null
+        );
         return FitnessRules.IsDraining.Set(vitals, _isDraining ? 1 : null);
     }
 
