@@ -73,7 +73,8 @@ internal static class ActivityText
         [
             Field(entry, "id"),
             Field(entry, "node"),
-            Field(entry, "kind"),
+            Field(entry, "kind")
+                + (entry.TryGetProperty("database", out JsonElement database) ? $" in {database}" : ""),
             entry.TryGetProperty("application", out JsonElement name) && name.GetString() is { Length: > 0 } application
                 ? $"{Field(entry, "user")} ({application})"
                 : Field(entry, "user"),

@@ -8,7 +8,10 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary><c>/api/v1/activity</c> lists and cancels the writes, queries and transactions on all members.</summary>
-/// <remarks>Members trust each other, so the node that receives the request authorizes it.</remarks>
+/// <remarks>
+/// Members trust each other, so the node that receives the request authorizes it. For administrators, the default
+/// database's list covers all databases.
+/// </remarks>
 internal sealed class ActivityApi
 {
     // Keeps a member's list within the size limit of a call. The oldest entries are kept.
@@ -22,7 +25,10 @@ internal sealed class ActivityApi
     internal ActivityApi(ClusterView cluster, ISqlDatabase database)
     {
         (_cluster, _database) = (cluster, database);
-        cluster.Node.Runtime.Callbacks.ServeActivity = Serve;
+        if (cluster.NamedGroup is null)
+        {
+            cluster.Node.Runtime.Callbacks.ServeActivity = Serve;
+        }
     }
 
     internal Route Route =>
@@ -117,7 +123,7 @@ internal sealed class ActivityApi
     {
         GroupStatus status = await _cluster.Group.StatusAsync();
         TimeSpan timeout = exchange.Parameters.Has("timeout") ? exchange.Timeout : MemberTimeout;
-        return await Task.WhenAll(
+        MemberList[] lists = await Task.WhenAll(
             status
                 .Membership.Members.ToArray()
                 .Where(static member => !member.IsWitness)
@@ -129,6 +135,14 @@ internal sealed class ActivityApi
                     await CallAsync(node, [], timeout, exchange.Aborted) as JsonArray
                 ))
         );
+        if (!exchange.Caller.Rights.IsAdministrator)
+        {
+            Array.ForEach(lists, static list =>
+                list.Entries?.RemoveAll(static entry => entry!["database"] is not null)
+            );
+        }
+
+        return lists;
     }
 
     // Returns null if the member doesn't respond, or runs a release without the method.
@@ -136,7 +150,7 @@ internal sealed class ActivityApi
     {
         if (node == _cluster.Node.Id)
         {
-            return JsonNode.Parse(Serve(body));
+            return JsonNode.Parse(Serve(_cluster.Group.Id, body));
         }
 
         try
@@ -144,7 +158,7 @@ internal sealed class ActivityApi
             CallReply reply = await _cluster.Node.NodeNetwork.Endpoint.CallAsync(
                 node,
                 CallMethod.Activity,
-                GraftNode.DefaultGroup,
+                _cluster.Group.Id,
                 body,
                 timeout,
                 hops: 0,
@@ -158,17 +172,34 @@ internal sealed class ActivityApi
         }
     }
 
-    private byte[] Serve(ReadOnlyMemory<byte> id)
+    private byte[] Serve(GroupId group, ReadOnlyMemory<byte> id)
     {
-        ActivityMonitor? monitor = _database.Machine?.Activity;
+        (string? Database, ActivityMonitor? Monitor)[] sources =
+            group == GraftNode.DefaultGroup
+                ?
+                [
+                    (null, _database.Machine?.Activity),
+                    .. _cluster.NamedDatabases.Select(static each =>
+                        ((string?)each.Name, (ActivityMonitor?)each.Machine.Activity)
+                    ),
+                ]
+                : [(null, _cluster.Databases?.FindMachine(group)?.Activity)];
+        IEnumerable<JsonObject> entries =
+            from source in sources
+            from activity in source.Monitor?.List(includesSql: true) ?? []
+            orderby activity.Age descending
+            select Describe(activity, source.Database);
         JsonNode response = id.IsEmpty
-            ? new JsonArray([.. (monitor?.List(includesSql: true) ?? []).Take(EntriesMax).Select(Describe)])
-            : JsonValue.Create(monitor?.Cancel(Encoding.UTF8.GetString(id.Span)) == true);
+            ? new JsonArray([.. entries.Take(EntriesMax)])
+            : JsonValue.Create(
+                Array.Exists(sources, each => each.Monitor?.Cancel(Encoding.UTF8.GetString(id.Span)) == true)
+            );
         return Encoding.UTF8.GetBytes(response.ToJsonString());
     }
 
-    private JsonObject Describe(SqlActivity activity) =>
-        new()
+    private JsonObject Describe(SqlActivity activity, string? database)
+    {
+        var entry = new JsonObject
         {
             ["id"] = activity.Id,
             ["node"] = _cluster.Node.Name ?? _cluster.Node.Id.ToString(),
@@ -180,6 +211,13 @@ internal sealed class ActivityApi
             ["blocking"] = Math.Round(activity.BlockingTime.TotalSeconds, 3),
             ["sql"] = activity.Sql,
         };
+        if (database is not null)
+        {
+            entry["database"] = database;
+        }
+
+        return entry;
+    }
 
     private sealed record MemberList(NodeId Node, JsonArray? Entries);
 }

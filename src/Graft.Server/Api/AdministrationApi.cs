@@ -193,10 +193,9 @@ internal sealed class AdministrationApi(
         exchange.AuditAction = $"remove member {node}";
         try
         {
-            await cluster.Group.Roster.ChangeWithoutAuditAsync(
+            await new ServerMembers(cluster.Node).ChangeAsync(
                 new MembersRequest(MembershipChange.None.Remove(node)),
-                exchange.Timeout,
-                exchange.Aborted
+                exchange
             );
         }
         catch (MembershipRefusedException exception) when (exception.Refusal == MembershipRefusal.NotMember)

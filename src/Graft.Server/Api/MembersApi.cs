@@ -16,6 +16,7 @@ internal sealed class MembersApi(ClusterView cluster)
     internal static readonly TimeSpan MemberTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly ClusterReport _report = new(cluster);
+    private readonly ServerMembers _members = new(cluster.Node);
 
     /// <summary>
     /// Returns this node's view of the cluster. With <c>scope=all</c>, also includes each member's view.
@@ -51,17 +52,13 @@ internal sealed class MembersApi(ClusterView cluster)
         MembersRequest request = await ReadAsync(exchange);
         if (exchange.Parameters.Has("dry_run"))
         {
-            MembersPlan plan = await cluster.Group.Roster.PlanAsync(request, exchange.Timeout, exchange.Aborted);
+            MembersPlan plan = await _members.PlanAsync(request, exchange);
             await exchange.RespondJsonAsync(json => JsonTree.Write(json, ClusterReport.Of(plan)));
             return;
         }
 
         exchange.AuditAction = AuditEvent.Describe(cluster.Group.Id, request);
-        MembersChanged changed = await cluster.Group.Roster.ChangeWithoutAuditAsync(
-            request,
-            exchange.Timeout,
-            exchange.Aborted
-        );
+        MembersChanged changed = await _members.ChangeAsync(request, exchange);
         await exchange.RespondJsonAsync(json =>
             JsonTree.Write(json, new JsonObject { ["members_index"] = changed.Index.Value })
         );

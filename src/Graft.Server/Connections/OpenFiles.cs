@@ -16,6 +16,12 @@ internal static partial class OpenFiles
 
     private const ulong Assemblies = 400;
 
+    // A page store's control, base and hash files, and its journal's segments.
+    private const ulong PerDatabase = 10;
+
+    // The connections' shares leave this part of the descriptors (1/n).
+    private const ulong ReservedPart = 8;
+
     /// <summary>Returns the limit for one kind of connection.</summary>
     /// <param name="max">The limit if descriptors were unlimited.</param>
     /// <param name="part">
@@ -28,6 +34,17 @@ internal static partial class OpenFiles
         ulong left = Math.Max(limit / 4, limit - Math.Min(limit, Assemblies));
         return (int)Math.Clamp(left / (ulong)part, 1, (ulong)max);
     }
+
+    /// <summary>Returns a limit at which connections can't take the databases' descriptors; null if it is met.</summary>
+    internal static long? FindNeededLimit(int databases) => FindNeededLimit(databases, FindLimit());
+
+    internal static long? FindNeededLimit(int databases, ulong limit) =>
+        Assemblies + ((ulong)databases * PerDatabase * ReservedPart) is var needed && needed > limit
+            ? (long)needed
+            : null;
+
+    /// <summary>Returns how many named databases fit, if the connections use only half of the descriptors.</summary>
+    internal static int CountDatabasesMax() => Share(int.MaxValue, part: 2) / (int)PerDatabase;
 
     private static ulong FindLimit()
     {

@@ -10,6 +10,9 @@ internal sealed class MetricFamily
     // Bounds memory if a tag has unbounded cardinality.
     private const int SeriesMax = 1000;
 
+    // Each of 200 databases may have a series for every peer, or for several tables.
+    private const int ObservedSeriesMax = 10_000;
+
     private static readonly double[] DefaultBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
     private readonly Lock _gate = new();
@@ -18,6 +21,9 @@ internal sealed class MetricFamily
     private readonly string _type;
     private readonly string _meterLabels;
     private readonly double[]? _bounds;
+
+    // The counts of the removed series, so that the sums in Buckets never decrease.
+    private readonly long[] _forgotten;
     private readonly bool _isObserved;
     private readonly bool _isSummed;
     private KeyValuePair<string, object?>[] _lastTags = [];
@@ -34,6 +40,7 @@ internal sealed class MetricFamily
         _isObserved = instrument.IsObservable;
         _isSummed = !instrument.IsObservable && IsOf(instrument, typeof(Counter<>), typeof(UpDownCounter<>));
         _bounds = isHistogram ? BoundsOf(instrument) : null;
+        _forgotten = new long[_bounds?.Length + 1 ?? 0];
         _description = (instrument.Description ?? "")
             .ReplaceLineEndings(" ")
             .Replace("\\", "\\\\", StringComparison.Ordinal);
@@ -59,7 +66,9 @@ internal sealed class MetricFamily
                         [
                             .. Enumerable
                                 .Range(0, _bounds.Length + 1)
-                                .Select(bucket => _series.Values.Sum(series => series.Buckets![bucket])),
+                                .Select(bucket =>
+                                    _forgotten[bucket] + _series.Values.Sum(series => series.Buckets![bucket])
+                                ),
                         ]
                     );
             }
@@ -78,6 +87,28 @@ internal sealed class MetricFamily
                 _series.Clear();
                 _last = null;
             }
+        }
+    }
+
+    /// <summary>Removes the series that have a label, given as <c>name="value"</c>.</summary>
+    internal void Forget(string label)
+    {
+        lock (_gate)
+        {
+            foreach (
+                (string labels, Series series) in _series
+                    .Where(each => each.Key.Contains(label, StringComparison.Ordinal))
+                    .ToArray()
+            )
+            {
+                _series.Remove(labels);
+                for (int bucket = 0; bucket < _forgotten.Length; bucket++)
+                {
+                    _forgotten[bucket] += series.Buckets![bucket];
+                }
+            }
+
+            _last = null;
         }
     }
 
@@ -161,7 +192,7 @@ internal sealed class MetricFamily
         string labels = Labels(tags, _meterLabels);
         if (!_series.TryGetValue(labels, out Series? series))
         {
-            if (_series.Count >= SeriesMax)
+            if (_series.Count >= (_isObserved ? ObservedSeriesMax : SeriesMax))
             {
                 return null;
             }

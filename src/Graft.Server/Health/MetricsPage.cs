@@ -47,6 +47,15 @@ internal sealed class MetricsPage : IDisposable
 
     public void Dispose() => _listener.Dispose();
 
+    /// <summary>Removes the series of a deleted group.</summary>
+    internal void Forget(GroupId group)
+    {
+        foreach (MetricFamily family in _families.Values)
+        {
+            family.Forget($"graft_group=\"{group}\"");
+        }
+    }
+
     internal Task WriteAsync(RequestContext exchange) => HttpText.WriteAsync(exchange.Http, Render(), ContentType);
 
     /// <summary>

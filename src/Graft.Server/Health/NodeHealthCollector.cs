@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
@@ -16,13 +17,16 @@ internal sealed class NodeHealthCollector : IDisposable
     private readonly RecentTimes _commits;
     private readonly RecentTimes _flushes;
     private readonly MemoryHealth _memory;
+    private readonly NamedDatabaseHealth _named;
     private readonly ITimer _timer;
     private bool _hasChanged;
 
     internal NodeHealthCollector(ClusterView cluster, MetricsPage metrics, ISqlDatabase database)
     {
         (_cluster, _backups, Database) = (cluster, new LastBackupFile(cluster.Options.DataDirectory), database);
-        cluster.Node.Runtime.Callbacks.BackedUp += RecordBackup;
+        _named = new NamedDatabaseHealth(cluster, TimeProvider.System);
+        cluster.Node.Runtime.Callbacks.BackedUp += () => RecordBackup(GraftNode.DefaultGroup);
+        cluster.Node.Runtime.Callbacks.GroupDeleted += metrics.Forget;
         _commits = new RecentTimes(() => metrics.BucketsOf("graft.write.commit.duration"), TimeProvider.System);
         _flushes = new RecentTimes(() => metrics.BucketsOf("graft.log.flush.duration"), TimeProvider.System);
         _memory = new MemoryHealth(
@@ -36,6 +40,7 @@ internal sealed class NodeHealthCollector : IDisposable
             RecentTimes.Interval,
             RecentTimes.Interval
         );
+        cluster.Node.Runtime.Callbacks.DescribeNamedGroup = ReadAsync;
     }
 
     internal static string Version => typeof(NodeHealthCollector).Assembly.GetName().Version?.ToString(3) ?? "";
@@ -43,32 +48,34 @@ internal sealed class NodeHealthCollector : IDisposable
     /// <summary>The database being reported on.</summary>
     internal ISqlDatabase Database { get; }
 
-    // Has no timestamp, because a backup's age is measured by the clock of the node that reports it.
+    // Has no timestamp, because a backup's age is measured by the clock of the node that reports it. For a named
+    // database, the group ID follows.
     private static ReadOnlySpan<byte> BackupNotification => "backed-up"u8;
 
     public void Dispose() => _timer.Dispose();
 
     /// <summary>Records that a full backup was sent.</summary>
+    /// <param name="group">The database.</param>
     /// <param name="confirmation">The ID with which the client will confirm the backup, or null if it won't.</param>
-    internal void RecordDownload(string? confirmation)
+    internal void RecordDownload(GroupId group, string? confirmation)
     {
         if (confirmation is null)
         {
-            RecordBackup();
+            RecordBackup(group);
         }
         else
         {
-            _unconfirmed.Add(confirmation);
+            _unconfirmed.Add(group, confirmation);
         }
     }
 
     /// <summary>Counts a backup that the client has stored. Returns false if no such backup was sent.</summary>
-    internal bool ConfirmBackup(string id)
+    internal bool ConfirmBackup(GroupId group, string id)
     {
-        bool isKnown = _unconfirmed.Remove(id);
+        bool isKnown = _unconfirmed.Remove(group, id);
         if (isKnown)
         {
-            RecordBackup();
+            RecordBackup(group);
         }
 
         return isKnown;
@@ -77,28 +84,31 @@ internal sealed class NodeHealthCollector : IDisposable
     /// <summary>Handles another member's notification, if it announces a backup.</summary>
     internal void OnNotification(ReadOnlySpan<byte> payload)
     {
-        if (payload.SequenceEqual(BackupNotification))
+        if (payload.StartsWith(BackupNotification))
         {
-            SaveBackupTime();
+            bool isNamed = BinaryPrimitives.TryReadUInt64LittleEndian(
+                payload[BackupNotification.Length..],
+                out ulong id
+            );
+            SaveBackupTime(isNamed ? new GroupId(id) : GraftNode.DefaultGroup);
         }
     }
 
-    private void RecordBackup()
+    private void RecordBackup(GroupId group)
     {
-        SaveBackupTime();
-        _ = AnnounceBackupAsync();
+        SaveBackupTime(group);
+        _ = AnnounceBackupAsync(group);
     }
 
     // The record must outlive this node. The backup doesn't wait for this, because a member may be unreachable.
-    private async Task AnnounceBackupAsync()
+    private async Task AnnounceBackupAsync(GroupId group)
     {
+        byte[] id = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(id, group.Value);
+        byte[] payload = [.. BackupNotification, .. group == GraftNode.DefaultGroup ? [] : id];
         try
         {
-            await _cluster.Node.NotifyMembersAsync(
-                BackupNotification.ToArray(),
-                NotificationTimeout,
-                CancellationToken.None
-            );
+            await _cluster.Node.NotifyMembersAsync(payload, NotificationTimeout, CancellationToken.None);
         }
         catch (Exception exception) when (exception is GraftException or OperationCanceledException)
         {
@@ -106,9 +116,13 @@ internal sealed class NodeHealthCollector : IDisposable
         }
     }
 
-    private void SaveBackupTime()
+    private void SaveBackupTime(GroupId group)
     {
-        _backups.Set(TimeProvider.System.GetUtcNow());
+        LastBackupFile? record =
+            group == GraftNode.DefaultGroup ? _backups
+            : _cluster.Databases?.Find(group) is { } database ? _named.BackupsOf(database)
+            : null;
+        record?.Set(TimeProvider.System.GetUtcNow());
         Volatile.Write(ref _hasChanged, true);
     }
 
@@ -120,10 +134,43 @@ internal sealed class NodeHealthCollector : IDisposable
     /// </summary>
     internal bool ConsumeChange() => Interlocked.Exchange(ref _hasChanged, false);
 
+    /// <summary>Reports on the node and the default database, and names the other databases that have problems.</summary>
     internal async ValueTask<NodeVitals> ReadAsync()
     {
         GroupStatus status = await _cluster.Group.StatusAsync();
-        TransactionCounts? transactions = Database.SharedTransactions;
+        NodeVitals vitals = Describe(status, Database.Machine, Database.SharedTransactions) with
+        {
+            Repair = _cluster.Node.Runtime.DescribeRepairs(),
+            BackupAt = _backups.At,
+            AddressConflict = _cluster.Node.AddressConflict,
+            OtherCluster = _cluster.OtherCluster,
+        };
+        vitals = _named.AddTo(_memory.AddTo(vitals));
+        return _cluster.Archive is { } archive ? await archive.AddToAsync(vitals, status) : vitals;
+    }
+
+    /// <summary>Reports on one database. The report on a named database reveals nothing about the others.</summary>
+    /// <exception cref="RejectedException">The database has been dropped.</exception>
+    internal async ValueTask<NodeVitals> ReadAsync(GroupId group)
+    {
+        if (group == GraftNode.DefaultGroup)
+        {
+            return await ReadAsync();
+        }
+
+        HostedDatabase database = _cluster.Databases?.Find(group)
+            ?? throw new RejectedException(RejectReason.NoSuchGroup, $"This node doesn't host the database {group}.");
+        TransactionCounts? transactions = SharedTransactionsOf(database);
+        NodeVitals vitals = Describe(await database.Group.StatusAsync(), database.Machine, transactions) with
+        {
+            BackupAt = _named.BackupsOf(database).At,
+            BlockingWork = database.Machine.Activity.FindBlockingWork() ?? "",
+        };
+        return DatabaseRules.MaxBytes.Set(vitals, database.Machine.State?.MaxBytes);
+    }
+
+    private NodeVitals Describe(GroupStatus status, SqliteStateMachine? machine, TransactionCounts? transactions)
+    {
         (TimeSpan window, long commits, TimeSpan? median, TimeSpan? slow) = _commits.Sum();
         var vitals = new NodeVitals
         {
@@ -132,16 +179,13 @@ internal sealed class NodeHealthCollector : IDisposable
             Trouble = status.WithNames(status.Halted?.Message ?? status.Divergence ?? ""),
             IsHalted = status.Halted is not null,
             IsDiskFull = status.Disk.IsFull,
-            Library = Database.Machine?.ExplainLibrary(_cluster.Group.Members) ?? "",
-            TimeZone = Database.Machine?.TimeZone?.Name ?? "",
-            DropTableCascade = Database.Machine?.DropTableCascade,
-            ClusterSettings = Database.Machine?.ClusterSettings?.ToText() ?? "",
+            Library = machine?.ExplainLibrary(status.Membership) ?? "",
+            TimeZone = machine?.TimeZone?.Name ?? "",
+            DropTableCascade = machine?.DropTableCascade,
+            ClusterSettings = machine?.ClusterSettings?.ToText() ?? "",
             ReplicatesEffects =
-                Database.Machine is { } machine && !status.IsWitness
-                    ? machine.Replication == ReplicationMode.Effects
-                    : null,
-            Repair = _cluster.Node.Runtime.DescribeRepairs(),
-            Damage = Database.Machine?.StructuralDamage ?? "",
+                machine is not null && !status.IsWitness ? machine.Replication == ReplicationMode.Effects : null,
+            Damage = machine?.StructuralDamage ?? "",
             ExecutorProblem = status.Execution?.Problem ?? "",
             IsExecuting = status.Execution?.QueueLength > 0,
             RefusedCommand = status.Execution?.Refusal ?? "",
@@ -151,18 +195,15 @@ internal sealed class NodeHealthCollector : IDisposable
             CommitMedian = median,
             CommitSlow = slow,
             FlushSlow = _flushes.SlowOrMedian(),
-            BackupAt = _backups.At,
             MissingCopies =
                 status.Role != Role.Leader ? null
                 : status.CopyShortage is { } shortage ? shortage.Wanted - shortage.Copies
                 : 0,
             FullCopies = status.CopyShortage?.Copies,
             CertificateExpires = _cluster.Node.CertificateExpires,
-            AddressConflict = _cluster.Node.AddressConflict,
             LogBytes = _cluster.Node.Runtime.LogBytes,
-            OtherCluster = _cluster.OtherCluster,
             IsWitness = status.Membership.Find(status.Node) is { IsWitness: true },
-            WriteLockYields = Database.Machine?.Transactions.WriteLock?.Status.Yields,
+            WriteLockYields = machine?.Transactions.WriteLock?.Status.Yields,
             OpenTransactions = transactions?.Open,
             OldestTransaction = transactions?.Oldest,
             TransactionBytes = transactions?.SavedBytes,
@@ -176,10 +217,11 @@ internal sealed class NodeHealthCollector : IDisposable
                     .Select(static table => $"{table.Key} {table.Value}")
             ),
         };
-        vitals = _memory.AddTo(vitals);
-        vitals = ActivityHealth.AddTo(vitals, Database.Machine?.Activity.List(includesSql: false) ?? []);
-        vitals = WithChanges(_cluster.Archive is { } archive ? await archive.AddToAsync(vitals, status) : vitals);
-        return _cluster.Options.DataDirectory is { } directory ? WithDisk(vitals, Path.GetFullPath(directory)) : vitals;
+        vitals = ActivityHealth.AddTo(vitals, machine?.Activity.List(includesSql: false) ?? []);
+        vitals = WithChanges(vitals, machine);
+        return _cluster.Options.DataDirectory is { } directory
+            ? WithDisk(vitals, Path.GetFullPath(directory), status.Group)
+            : vitals;
     }
 
     /// <summary>Returns the report with refreshed latencies, which are cheap to read.</summary>
@@ -196,9 +238,8 @@ internal sealed class NodeHealthCollector : IDisposable
         };
     }
 
-    private NodeVitals WithChanges(NodeVitals vitals)
+    private NodeVitals WithChanges(NodeVitals vitals, SqliteStateMachine? machine)
     {
-        SqliteStateMachine? machine = Database.Machine;
         ChangeRetention? retention = machine?.ChangeRetention;
         WebhookStatus[] webhooks = WebhookStatus.OfAll(machine, _cluster.Node.Cluster, TimeProvider.System.GetUtcNow());
         return vitals with
@@ -208,14 +249,11 @@ internal sealed class NodeHealthCollector : IDisposable
             ChangesBytes = machine?.ChangeStatistics?.Bytes,
             Webhooks = webhooks.Length,
             WebhookTrouble = WebhookStatus.DescribeStuck(webhooks),
-            WebhooksNotAllowed = webhooks.Count(each =>
-                !Uri.TryCreate(each.Webhook.Url, UriKind.Absolute, out Uri? url)
-                || !WebhookAllowList.Allows(_cluster.Options.WebhookHosts, url)
-            ),
+            WebhooksNotAllowed = _named.CountNotAllowed(webhooks),
         };
     }
 
-    internal static NodeVitals WithDisk(NodeVitals vitals, string directory)
+    internal static NodeVitals WithDisk(NodeVitals vitals, string directory, GroupId? group = null)
     {
         // A server on a MemoryDisk may have no directory.
         DiskCapacity disk = Directory.Exists(directory) ? DiskCapacity.Of(directory) : DiskCapacity.Unknown;
@@ -230,7 +268,7 @@ internal sealed class NodeHealthCollector : IDisposable
             {
                 DiskFree = disk.FreeBytes,
                 DiskSize = disk.TotalBytes,
-                DatabaseBytes = SizeOf(Path.Combine(directory, "sqlite"), file =>
+                DatabaseBytes = SizeOf(Path.Combine(directory, "sqlite", $"{group}"), file =>
                     IsOfDatabase(file, vitals.ReplicatesEffects == true)
                 ),
             };
