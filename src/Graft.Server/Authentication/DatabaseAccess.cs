@@ -226,7 +226,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
         {
             await (DefaultGroup?.Leader is null ? ValueTask.CompletedTask : CatchUpAsync(RefreshTimeout, cancellation));
         }
-        catch (Exception failure) when (failure is GraftException or ApplyHaltedException)
+        catch (GraftException)
         {
             // A named database keeps serving while the default one has no quorum.
         }

@@ -3,23 +3,17 @@ using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
 
-/// <summary>Creates and owns the services that the API's routes share, including the memory budgets.</summary>
+/// <summary>Creates and owns the services that all databases of a node share, including the memory budgets.</summary>
 internal sealed class ApiServices : IAsyncDisposable
 {
-    // The write queue may hold this fraction (1/n) of the request memory budget, and the same amount again may be in
-    // flight.
-    private const int QueueShare = 4;
-
-    private readonly ServerOptions _options;
     private readonly MemoryBudget _bodies;
     private readonly MemoryBudget _responses;
     private readonly RequestPacer _pacer;
     private readonly GcTrigger? _gcTrigger;
-    private readonly WriteQueue _queue;
+    private readonly MemoryBudget _temporary;
     private readonly TransactionMeter _transactions;
     private readonly DatabaseMeter? _databaseMeter;
     private readonly ArchiveMeter? _archive;
-    private readonly WebhookDispatcher? _webhooks;
     private readonly ChangeMeter? _changeMeter;
 
     internal ApiServices(
@@ -33,9 +27,10 @@ internal sealed class ApiServices : IAsyncDisposable
         CancellationToken closing
     )
     {
-        (_options, Cluster, Database, Logins) = (options, cluster, database, logins);
+        (Cluster, Parts, Closing) = (cluster, parts, closing);
         _bodies = new MemoryBudget(options.RequestsBytesMax, options.RequestBytesMax);
         _responses = new MemoryBudget(options.RequestsBytesMax);
+        _temporary = new MemoryBudget(options.RequestsBytesMax / 2);
         _pacer = new RequestPacer(MemoryShares.Of(options.MemoryBytes).Copies, TimeProvider.System);
         _gcTrigger = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
         Metrics = new MetricsPage(cluster.Node.Id, parts.WebMeters);
@@ -44,43 +39,37 @@ internal sealed class ApiServices : IAsyncDisposable
         _archive = cluster.Archive is { } archive ? new ArchiveMeter(cluster.Node.Id, archive) : null;
         Vitals = new NodeHealthCollector(cluster, Metrics, database);
         History = new MetricHistory(cluster, Vitals, timeline);
-        _queue = new WriteQueue(
-            new QueuedWriter(cluster.Group, database),
-            new QueueCapacity(options.QueueRequestsMax, options.RequestsBytesMax / QueueShare),
-            options.DrainTimeout
-        );
-        Data = new DataApi(database, cluster, _queue);
-        Administration = new AdministrationApi(cluster, _queue, Vitals, logins);
         Events = new EventStream(cluster, alarms, Vitals, History, logins, timeline, closing);
-        Changes = new ChangesApi(cluster, database, logins, hasApplication: parts.Application is not null, closing);
+        ChangeSlots = new ChangeStreamSlots(options);
+        Webhooks = new WebhookClient([.. options.WebhookHosts], TimeProvider.System);
         if (database.Machine is { } sqlite)
         {
-            _webhooks = new WebhookDispatcher(cluster.Node, database, options, TimeProvider.System);
-            _changeMeter = new ChangeMeter(cluster.Node, sqlite, _webhooks.Client, () => Changes.Streams);
+            _changeMeter = new ChangeMeter(cluster.Node, sqlite, Webhooks, () => ChangeSlots.Count);
         }
 
-        var temporary = new MemoryBudget(options.RequestsBytesMax / 2);
-        Hrana = new HranaResources(
-            (client, lease) =>
-                new LibsqlConnection(database, client.Caller, client.Asker, lease, client.Waiter)
-                {
-                    TemporaryLease = new(temporary, client.Share),
-                },
-            database,
-            _bodies,
-            _responses,
-            options
-        );
-        Streams = new HranaStreamRegistry(cluster.Node.Id, TimeProvider.System);
-        Sockets = new HranaSockets(Hrana, logins, closing);
         Relay = new HranaRelay(cluster, cluster.Network);
+        Default = new DatabaseServices(this, cluster, database, logins);
+        Named = new NamedServices(cluster.Databases, named => new DatabaseServices(
+            this,
+            cluster.For(named.Group, named.Name),
+            new ReplicatedDatabase(named.Database),
+            logins.For(logins.Databases.For(named))
+        ));
     }
 
     internal ClusterView Cluster { get; }
 
-    internal ISqlDatabase Database { get; }
+    internal ServerParts Parts { get; }
 
-    internal HttpLogins Logins { get; }
+    /// <inheritdoc cref="RequestGate.Closing"/>
+    internal CancellationToken Closing { get; }
+
+    internal DatabaseServices Default { get; }
+
+    internal NamedServices Named { get; }
+
+    /// <summary>The services of all databases.</summary>
+    internal IEnumerable<DatabaseServices> Databases => Named.All.Prepend(Default);
 
     internal MetricsPage Metrics { get; }
 
@@ -88,32 +77,44 @@ internal sealed class ApiServices : IAsyncDisposable
 
     internal MetricHistory History { get; }
 
-    internal DataApi Data { get; }
-
-    internal AdministrationApi Administration { get; }
-
     internal EventStream Events { get; }
 
-    internal ChangesApi Changes { get; }
+    internal ChangeStreamSlots ChangeSlots { get; }
 
-    internal HranaResources Hrana { get; }
+    internal WebhookClient Webhooks { get; }
 
-    internal HranaStreamRegistry Streams { get; }
-
-    internal HranaSockets Sockets { get; }
+    /// <summary>Held by the node's one running search of the archive.</summary>
+    internal SemaphoreSlim ArchiveSearch { get; } = new(1);
 
     internal HranaRelay Relay { get; }
 
     /// <summary>Creates the context of a request, which draws on the shared memory budgets.</summary>
     internal RequestContext BeginRequest(HttpContext context, QueryParameters parameters, bool isWithinCall = false) =>
-        new(context, parameters, _options, _bodies, _responses, _pacer, _gcTrigger) { IsWithinCall = isWithinCall };
+        new(context, parameters, Cluster.Options, _bodies, _responses, _pacer, _gcTrigger)
+        {
+            IsWithinCall = isWithinCall,
+        };
+
+    internal HranaResources CreateHranaResources(ISqlDatabase database, HranaResources? root) =>
+        new(
+            (client, lease) =>
+                new LibsqlConnection(database, client.Caller, client.Asker, lease, client.Waiter)
+                {
+                    TemporaryLease = new(_temporary, client.Share),
+                },
+            database,
+            _bodies,
+            _responses,
+            Cluster.Options,
+            root
+        );
 
     public async ValueTask DisposeAsync()
     {
-        await Streams.DisposeAsync();
+        // The queues drain in parallel, so that the drain timeout applies once.
+        await Task.WhenAll(Default.DisposeAsync().AsTask(), Named.DisposeAsync().AsTask());
         Relay.Dispose();
-        await _queue.DisposeAsync();
-        await (_webhooks?.DisposeAsync() ?? ValueTask.CompletedTask);
+        Webhooks.Dispose();
         _changeMeter?.Dispose();
         History.Dispose();
         Vitals.Dispose();

@@ -1,9 +1,12 @@
 namespace Graft.Server;
 
-/// <summary>Rejects the <c>database</c> parameter if it is unknown, or the request would reach another one.</summary>
+/// <summary>
+/// Under <c>graft run</c>, where the <c>database</c> parameter names an application's file, rejects that parameter if
+/// the file is unknown, or the request would reach another one.
+/// </summary>
 /// <param name="database">The database of requests without the parameter.</param>
-/// <param name="application">The data of a <c>graft run</c> application, or null for another kind of node.</param>
-internal sealed class DatabaseParameter(ISqlDatabase database, IApplicationData? application)
+/// <param name="application">The data of the application.</param>
+internal sealed class DatabaseParameter(ISqlDatabase database, IApplicationData application)
 {
     /// <summary>Rejects the request unless the route can serve the named database.</summary>
     /// <param name="exchange">The request, whose caller isn't authenticated yet.</param>
@@ -11,17 +14,9 @@ internal sealed class DatabaseParameter(ISqlDatabase database, IApplicationData?
     /// <param name="requiresLogin">Whether only authenticated callers may learn which databases exist.</param>
     internal async ValueTask ValidateAsync(RequestContext exchange, DatabaseSelection selects, bool requiresLogin)
     {
-        if (exchange.Parameters.Find("database") is not { } name || (application is null && name == OwnDatabase.Name))
+        if (exchange.Parameters.Find("database") is not { } name)
         {
             return;
-        }
-
-        if (application is null)
-        {
-            throw new RequestRefusedException(
-                $"database '{name}' not found: this cluster has one database, and only the databases of a graft run "
-                    + "application have names; omit the database parameter"
-            );
         }
 
         // An open transaction always belongs to the node's own database.

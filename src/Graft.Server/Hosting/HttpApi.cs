@@ -12,13 +12,10 @@ internal sealed class HttpApi : IAsyncDisposable
     private readonly ServerOptions _options;
     private readonly RequestGate _gate;
     private readonly Route[] _routes;
-
-    // Created by the first gRPC call, so that a node starts without initializing the protobuf descriptors.
-    private readonly Lazy<Route[]> _calls;
     private readonly ApiServices _services;
     private readonly HttpLogins _logins;
     private readonly NodeNameTable _names;
-    private readonly DatabaseParameter _database;
+    private readonly DatabaseResolver _resolver;
     private readonly ConsolePage? _console;
     private readonly RequestAudit _audit;
 
@@ -35,10 +32,10 @@ internal sealed class HttpApi : IAsyncDisposable
     {
         (_options, _gate, _logins, _console) = (options, gate, logins, console.Page);
         _services = new ApiServices(options, cluster, database, alarms, logins, console.Timeline, parts, gate.Closing);
-        gate.CountStreams = () => _services.Changes.Streams;
-        _routes = RouteTable.Create(_services, console, parts);
-        _calls = new Lazy<Route[]>(() => RouteTable.CreateRpc(_services));
-        _database = new DatabaseParameter(database, parts.Application);
+        gate.CountStreams = () => _services.ChangeSlots.Count;
+        _routes = [.. _services.Default.Routes, .. RouteTable.ForNode(_services, console)];
+        _resolver = new DatabaseResolver(_services);
+        cluster.Node.Runtime.Callbacks.ServeDatabases = new DatabasesApi(cluster).ServeAsync;
         _names = cluster.Names;
         _audit = new RequestAudit(cluster.Node.Runtime.Events);
     }
@@ -47,7 +44,7 @@ internal sealed class HttpApi : IAsyncDisposable
     internal IReadOnlyList<Route> Routes => _routes;
 
     /// <summary>The gRPC routes.</summary>
-    internal IReadOnlyList<Route> Calls => _calls.Value;
+    internal IReadOnlyList<Route> Calls => _services.Default.Calls;
 
     internal ApiServices Services => _services;
 
@@ -122,50 +119,50 @@ internal sealed class HttpApi : IAsyncDisposable
             context,
             QueryParameters.Parse(context.Request.QueryString.Value ?? "")
         );
-        if (HranaNamespaces.FindSelector(context.Request) is { } selector)
-        {
-            await HranaNamespaces.RejectAsync(exchange, selector);
-            return;
-        }
-
         string path = context.Request.Path.Value ?? "";
         Route? found = Array.Find(_routes, route => route.Matches(path))
-            ?? (RpcApi.IsAt(path) ? Array.Find(_calls.Value, call => call.Matches(path)) : null);
+            ?? (RpcApi.IsAt(path) ? _services.Default.Find(path) : null);
         if (found?.HandlerOf(context.Request.Method) is not null)
         {
             RequestTelemetry.SetRoute(context, span, found.Path);
         }
 
         bool isSocket = context.WebSockets.IsWebSocketRequest;
-        await _database.ValidateAsync(
-            exchange,
-            isSocket ? DatabaseSelection.Default : found?.Selects ?? default,
-            _logins.IsOn
-        );
-        if (isSocket)
-        {
-            // libSQL clients connect to the configured URL, so accept a WebSocket on any path.
-            await _logins.ExpectAccountsAsync(exchange.Aborted);
-            await _services.Sockets.ServeAsync(exchange);
-            return;
-        }
-
-        if (_console is not null && ConsolePage.IsAt(path) && IsGet(context))
+        if (!isSocket && _console is not null && ConsolePage.IsAt(path) && IsGet(context))
         {
             await _console.ServeAsync(context);
             return;
         }
 
-        if (_console is not null && path == "/" && IsGet(context) && AcceptsHtml(context))
+        if (!isSocket && _console is not null && path == "/" && IsGet(context) && AcceptsHtml(context))
         {
             context.Response.Redirect("ui/");
             return;
         }
 
-        RequiredPermission needs = found?.NeedsOf(context.Request.Method) ?? RequiredPermission.Login;
+        if (await _resolver.ResolveAsync(exchange, found) is not { } database)
+        {
+            return;
+        }
+
+        if (isSocket)
+        {
+            // libSQL clients connect to the configured URL, so accept a WebSocket on any path.
+            await database.Logins.ExpectAccountsAsync(exchange.Aborted);
+            await database.Sockets.ServeAsync(exchange);
+            return;
+        }
+
+        bool isFinal = database == _services.Default || found is { IsClusterWide: true };
+        await RunAsync(exchange, isFinal ? found : database.Find(path), path);
+    }
+
+    private async Task RunAsync(RequestContext exchange, Route? found, string path)
+    {
+        HttpContext context = exchange.Http;
         try
         {
-            if (!await AdmitAsync(exchange, needs, isStatusCall: path == RpcApi.StatusPath))
+            if (!await AdmitAsync(exchange, found))
             {
                 return;
             }
@@ -186,7 +183,7 @@ internal sealed class HttpApi : IAsyncDisposable
         if (path is "/" && !HttpMethods.IsPost(context.Request.Method))
         {
             // As in rqlite's HTTP API.
-            context.Response.Redirect("/status?pretty");
+            context.Response.Redirect($"{context.Request.PathBase}/status?pretty");
         }
         else if (found is null)
         {
@@ -249,32 +246,33 @@ internal sealed class HttpApi : IAsyncDisposable
     }
 
     // Runs before the 404 check, so an unauthenticated client can't discover which paths exist.
-    private async Task<bool> AdmitAsync(RequestContext exchange, RequiredPermission needs, bool isStatusCall)
+    private async Task<bool> AdmitAsync(RequestContext exchange, Route? route)
     {
+        RequiredPermission needs = route?.NeedsOf(exchange.Request.Method) ?? RequiredPermission.Login;
         if (needs == RequiredPermission.Nothing)
         {
             return true;
         }
 
-        ValueTask<Caller?> identifying =
-            needs == RequiredPermission.Login && (IsGet(exchange.Http) || isStatusCall)
-                ? _logins.IdentifyObserverAsync(exchange.Http)
-                : _logins.IdentifyAsync(exchange.Http);
-        if (await identifying is not { } caller)
+        Caller? caller = exchange.Database is { } named
+            ? named.Caller
+            : await DatabaseResolver.IdentifyAsync(_logins, exchange.Http, route);
+        if (caller is null)
         {
-            if (!CookieAuthentication.IsOfConsole(exchange.Request))
-            {
-                // Omit these headers for the console, because they make the browser show a native password dialog.
-                exchange.Response.Headers.Append("WWW-Authenticate", "Basic realm=\"graft\", charset=\"UTF-8\"");
-                exchange.Response.Headers.Append("WWW-Authenticate", "Bearer realm=\"graft\"");
-            }
-
-            Failures.EndConnection(exchange.Http);
-            await exchange.RespondAsync(StatusCodes.Status401Unauthorized, HttpLogins.Explain(exchange.Http.Request));
+            await DatabaseResolver.RefuseLoginAsync(exchange);
             return false;
         }
 
         exchange.Admit(caller);
+        if (caller.Database is not null && route is { IsClusterWide: true })
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status403Forbidden,
+                $"{caller.Name} is a user of the database {exchange.Database?.Name}, but this endpoint serves the "
+                    + "whole cluster; use an account of the default database"
+            );
+        }
+
         exchange.Demand(needs);
         return true;
     }

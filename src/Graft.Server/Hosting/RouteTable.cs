@@ -8,42 +8,77 @@ namespace Graft.Server;
 /// <summary>Maps each path of the API to its handlers and to the permission that it requires.</summary>
 internal static class RouteTable
 {
-    /// <summary>Creates all routes except the gRPC calls. A request uses the first route that matches.</summary>
-    internal static Route[] Create(ApiServices services, ConsoleParts console, ServerParts parts)
+    /// <summary>Creates the routes that belong to no database.</summary>
+    internal static Route[] ForNode(ApiServices node, ConsoleParts console)
+    {
+        (ClusterView cluster, AdministrationApi administration) = (node.Cluster, node.Default.Administration);
+        var claims = new KeyClaims(cluster, node.Default.Database);
+        var members = new MembersApi(cluster);
+        Route[] routes =
+        [
+            new Route("/readyz", RequiredPermission.Nothing, IsPrefix: true) { Get = administration.ReadyAsync },
+            new Route("/livez", RequiredPermission.Nothing) { Get = administration.LiveAsync },
+            new Route("/remove", RequiredPermission.Administrator, IsPrefix: true)
+            {
+                Delete = administration.RemoveAsync,
+            },
+            new Route("/metrics", RequiredPermission.Login)
+            {
+                Get = async exchange =>
+                {
+                    await cluster.Node.Health.RefreshAsync();
+                    await node.Metrics.WriteAsync(exchange);
+                },
+            },
+            new Route("/api/v1/cluster", RequiredPermission.Login) { Get = members.ClusterAsync },
+            new Route("/api/v1/members", RequiredPermission.Administrator)
+            {
+                Post = members.ChangeAsync,
+                HasDryRun = true,
+            },
+            new Route("/api/v1/events", RequiredPermission.Login) { Get = node.Events.ServeAsync, IsStream = true },
+            .. new DatabasesApi(cluster).Routes,
+            .. ConsoleApi.NodeRoutes(cluster, node.History, node.Default.Logins, console),
+            .. EmbeddedReplicas.Routes,
+            .. node.Parts.ApiRoutes(cluster, node.Vitals),
+            .. node.Parts.Routes(cluster),
+        ];
+        return [.. routes.Select(route => claims.Protect(route) with { IsClusterWide = true })];
+    }
+
+    /// <summary>Creates a database's routes, except the gRPC calls. A request uses the first that matches.</summary>
+    internal static Route[] ForDatabase(ApiServices node, DatabaseServices services)
     {
         ClusterView cluster = services.Cluster;
         var claims = new KeyClaims(cluster, services.Database);
         var transactions = new TransactionApi(services.Database, cluster, services.Data, claims);
-        var files = new FileApi(services.Database, cluster, services.Data, services.Vitals, parts.Application);
+        var files = new FileApi(services.Database, cluster, services.Data, node.Vitals, node.Parts.Application);
         Route[] routes =
         [
             .. RqliteRoutes(services, transactions, files),
-            .. GraftRoutes(services, transactions, files),
+            .. GraftRoutes(node, services, transactions, files),
             .. new WebhooksApi(cluster, services.Database, services.Changes, TimeProvider.System).Routes.Select(
                 static route => route with { Selects = DatabaseSelection.Own }
             ),
-            .. new ConsoleApi(cluster, services.Vitals, services.History, services.Logins, console).Routes,
-            .. new HranaHttp(services.Hrana, services.Streams, services.Logins, services.Relay, cluster, claims).Routes,
+            .. ConsoleApi.DatabaseRoutes(cluster, services.Database, node.Vitals),
+            .. new HranaHttp(services.Hrana, services.Streams, services.Logins, node.Relay, cluster, claims).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files, claims).Routes,
-            .. EmbeddedReplicas.Routes,
-            .. parts.ApiRoutes(cluster, services.Vitals),
-            .. parts.Routes(cluster),
         ];
         return [.. routes.Select(claims.Protect)];
     }
 
     /// <summary>Creates the gRPC routes.</summary>
-    internal static Route[] CreateRpc(ApiServices services) =>
+    internal static Route[] CreateRpc(ApiServices node, DatabaseServices services) =>
         new RpcApi(
             services.Cluster,
             services.Data,
             services.Administration,
             new OutcomeApi(services.Cluster, services.Database),
-            (context, parameters) => services.BeginRequest(context, parameters, isWithinCall: true)
+            (context, parameters) => node.BeginRequest(context, parameters, isWithinCall: true)
         ).Routes;
 
-    // rqlite's API, plus the liveness probe and the metrics page.
-    private static Route[] RqliteRoutes(ApiServices services, TransactionApi transactions, FileApi files)
+    // rqlite's API.
+    private static Route[] RqliteRoutes(DatabaseServices services, TransactionApi transactions, FileApi files)
     {
         (DataApi data, AdministrationApi administration) = (services.Data, services.Administration);
         return
@@ -95,18 +130,12 @@ internal static class RouteTable
             },
             new Route("/status", RequiredPermission.Login, IsPrefix: true) { Get = administration.StatusAsync },
             new Route("/nodes", RequiredPermission.Login, IsPrefix: true) { Get = administration.NodesAsync },
-            new Route("/readyz", RequiredPermission.Nothing, IsPrefix: true) { Get = administration.ReadyAsync },
-            new Route("/livez", RequiredPermission.Nothing) { Get = administration.LiveAsync },
             new Route("/leader", RequiredPermission.Login)
             {
                 Keys = KeyHandling.Harmless,
                 NeedsToChange = RequiredPermission.Administrator,
                 Get = administration.LeaderAsync,
                 Post = administration.StepDownAsync,
-            },
-            new Route("/remove", RequiredPermission.Administrator, IsPrefix: true)
-            {
-                Delete = administration.RemoveAsync,
             },
             new Route("/snapshot", RequiredPermission.Administrator)
             {
@@ -118,33 +147,23 @@ internal static class RouteTable
                 Keys = KeyHandling.Harmless,
                 Post = AdministrationApi.ReapAsync,
             },
-            new Route("/metrics", RequiredPermission.Login)
-            {
-                Get = async exchange =>
-                {
-                    await services.Cluster.Node.Health.RefreshAsync();
-                    await services.Metrics.WriteAsync(exchange);
-                },
-            },
         ];
     }
 
     // Graft's native endpoints, except for those in ConsoleApi. They are described in openapi.json.
-    private static Route[] GraftRoutes(ApiServices services, TransactionApi transactions, FileApi files)
+    private static Route[] GraftRoutes(
+        ApiServices node,
+        DatabaseServices services,
+        TransactionApi transactions,
+        FileApi files
+    )
     {
         (ClusterView cluster, ISqlDatabase database) = (services.Cluster, services.Database);
-        (AdministrationApi administration, EventStream events) = (services.Administration, services.Events);
-        var members = new MembersApi(cluster);
+        AdministrationApi administration = services.Administration;
         var accounts = new AccountsApi(cluster, database, TimeProvider.System);
-        var archiveSearch = new ArchiveSearchApi(cluster, services.Database);
+        var archiveSearch = new ArchiveSearchApi(cluster, database, node.ArchiveSearch);
         return
         [
-            new Route("/api/v1/cluster", RequiredPermission.Login) { Get = members.ClusterAsync },
-            new Route("/api/v1/members", RequiredPermission.Administrator)
-            {
-                Post = members.ChangeAsync,
-                HasDryRun = true,
-            },
             new Route("/api/v1/leader", RequiredPermission.Administrator)
             {
                 Keys = KeyHandling.Harmless,
@@ -158,7 +177,6 @@ internal static class RouteTable
                 Get = administration.SnapshotsAsync,
                 Post = administration.TakeSnapshotAsync,
             },
-            new Route("/api/v1/events", RequiredPermission.Login) { Get = events.ServeAsync, IsStream = true },
             new Route(EventSourceRetry.ChangesPath, RequiredPermission.Reading)
             {
                 Selects = DatabaseSelection.Own,
@@ -202,7 +220,10 @@ internal static class RouteTable
                 Keys = KeyHandling.Harmless,
                 Post = files.ConfirmBackupAsync,
             },
-            new Route("/api/v1/archive", RequiredPermission.Login)
+            new Route(
+                "/api/v1/archive",
+                cluster.DatabaseName is null ? RequiredPermission.Login : RequiredPermission.Administrator
+            )
             {
                 Get = new ArchiveApi(cluster, cluster.Archive).ShowAsync,
             },

@@ -1,5 +1,3 @@
-using Graft.Sqlite;
-
 namespace Graft.Server;
 
 /// <summary>Moves clients off a stopping server without failing a request (docs/operations/restarts.md).</summary>
@@ -40,8 +38,8 @@ internal sealed class ServerDrain(
         }
 
         gate.Close();
-        services?.Database.Machine?.Remote.Drain.Begin();
-        services?.Sockets.AbandonTransactions();
+        ForEach(services, static each => each.Database.Machine?.Remote.Drain.Begin());
+        ForEach(services, static each => each.Sockets.AbandonTransactions());
         await gate.EndStreamsAsync();
         await WaitAsync(() => gate.Count() == default, static () => false, timeoutsMax: 0, deadline);
     }
@@ -53,16 +51,17 @@ internal sealed class ServerDrain(
 
         // Kubernetes removes an endpoint while the node is stopping, not before, so requests keep arriving.
         await Task.Delay(deadline.LimitTransactions(options.StopDelay), _time, CancellationToken.None);
-        SqliteStateMachine? machine = services.Database.Machine;
-        machine?.Remote.Drain.Begin();
+        ForEach(services, static each => each.Database.Machine?.Remote.Drain.Begin());
         await gate.EndStreamsAsync();
         await WaitAsync(
-            () => gate.Count().Early == 0 && !services.Streams.HasTransactions && machine?.Remote.Drain.IsIdle != false,
-            () => HasPeers(services.Cluster) && machine?.Transactions.HasWaiters == true,
+            () => gate.Count().Early == 0 && services.Databases.All(IsIdle),
+            () =>
+                HasPeers(services.Cluster)
+                && services.Databases.Any(static each => each.Database.Machine?.Transactions.HasWaiters == true),
             TransactionTimeoutsMax,
             deadline
         );
-        services.Sockets.AbandonTransactions();
+        ForEach(services, static each => each.Sockets.AbandonTransactions());
     }
 
     private async Task ClosePortAsync(ApiServices services, ShutdownDeadline deadline)
@@ -71,7 +70,8 @@ internal sealed class ServerDrain(
         // until it stops, so that it uploads its last entries to the archive.
         if (gate.Count().Late > 0)
         {
-            services.Database.Machine?.Remote.Drain.Timeout = deadline.LimitTransactions(options.DrainTimeout);
+            TimeSpan timeout = deadline.LimitTransactions(options.DrainTimeout);
+            ForEach(services, each => each.Database.Machine?.Remote.Drain.Timeout = timeout);
             Task transfer = services.Cluster.Node.StepDownAsync();
             if (await PollAsync(() => transfer.IsCompleted, deadline.Limit(TimeSpan.MaxValue), _time))
             {
@@ -99,6 +99,12 @@ internal sealed class ServerDrain(
 
         Array.ForEach(connections.List(), static each => each.RequestClose());
     }
+
+    private static void ForEach(ApiServices? services, Action<DatabaseServices> action) =>
+        Array.ForEach([.. services?.Databases ?? []], action);
+
+    private static bool IsIdle(DatabaseServices services) =>
+        !services.Streams.HasTransactions && services.Database.Machine?.Remote.Drain.IsIdle != false;
 
     private static bool HasPeers(ClusterView cluster) => cluster.Group.Members.Members.Length > 1;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -32,7 +33,8 @@ internal sealed class RequestAudit(NodeEvents? events)
                 exchange,
                 route,
                 exchange.Response.HasStarted || Failures.IsUnknown(exchange.Http) ? AuditEvent.Unknown
-                    : failure is RequestRefusedException or BadHttpRequestException ? AuditEvent.Rejected
+                    : failure is RequestRefusedException or BadHttpRequestException or DatabaseException
+                        ? AuditEvent.Rejected
                     : AuditEvent.OutcomeOf(failure)
             );
             throw;

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Graft.Cli;
+namespace Graft;
 
 /// <summary>Sizes in settings, such as <c>1GiB</c>.</summary>
 internal static class ByteSizes
