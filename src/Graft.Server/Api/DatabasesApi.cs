@@ -15,8 +15,6 @@ internal sealed class DatabasesApi(ClusterView cluster)
 {
     private const string Namespaces = "/v1/namespaces/";
 
-    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(200);
-
     internal Route[] Routes =>
         [
             new Route("/api/v1/databases", RequiredPermission.Administrator)
@@ -45,13 +43,7 @@ internal sealed class DatabasesApi(ClusterView cluster)
         {
             await (
                 creates
-                    ? Lifecycle.CreateAsync(
-                        call.Name,
-                        0,
-                        RequestOf(BitConverter.GetBytes(call.Request)),
-                        request.Remaining,
-                        cancellation
-                    )
+                    ? Lifecycle.CreateAsync(call.Name, 0, call.Request, request.Remaining, cancellation)
                     : Lifecycle.DropAsync(new GroupId(call.Group), force: false, request.Remaining, cancellation)
             );
         }
@@ -63,9 +55,10 @@ internal sealed class DatabasesApi(ClusterView cluster)
         catch (DatabaseException failure)
         {
             // A retry continues the same operation.
-            throw failure.Error == DatabaseError.Unfinished
-                ? new OverloadedException(failure.Message, RetryAfter)
-                : new RejectedException(RejectReason.Malformed, failure.Message);
+            throw new RejectedException(
+                failure.Error == DatabaseError.Unfinished ? RejectReason.TimedOut : RejectReason.Malformed,
+                failure.Message
+            );
         }
 
         return new WriteResult(cluster.Group.Applied, result);

@@ -12,7 +12,6 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
 {
     // Clients allow five seconds for the whole handshake.
     private static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan RefreshTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(50);
 
     private readonly ConditionalWeakTable<HostedDatabase, NodeAuthenticator> _authenticators = [];
@@ -38,7 +37,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
         }
     }
 
-    private GraftGroup? DefaultGroup => host?.Find(GraftNode.DefaultGroup)?.Group;
+    private bool HasNames => host is { Lifecycle.Unsupported: null };
 
     /// <summary>Returns a connection's database: null for the default one, and zero for an unknown name.</summary>
     internal static GroupId? SelectionOf(Hello hello) => hello.Group == GraftNode.DefaultGroup ? null : hello.Group;
@@ -65,6 +64,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
     /// <param name="mayBeOutdated">Whether to catch up even if this node has an open database of that name.</param>
     /// <param name="timeout">The timeout.</param>
     /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="OverloadedException">This node couldn't tell in time.</exception>
     internal async ValueTask<HostedDatabase?> ResolveAsync(
         DatabaseSelector selector,
         bool mayBeOutdated,
@@ -72,21 +72,17 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
         CancellationToken cancellation
     )
     {
-        if (host is null)
+        try
         {
-            return null;
+            return !HasNames ? null
+                : selector.Id is { } id ? await host!.ResolveAsync(id, timeout, cancellation)
+                : mayBeOutdated ? await host!.RefreshAsync(selector.Name!, timeout, cancellation)
+                : await host!.ResolveAsync(selector.Name!, timeout, cancellation);
         }
-
-        HostedDatabase? local = selector.Id is { } known ? host.Find(known) : host.Find(selector.Name!);
-        if (local is { IsOpen: true } && selector.Id is null && (mayBeOutdated || local.Group.Leader is null))
+        catch (GraftException)
         {
-            await TryCatchUpAsync(cancellation);
-            local = host.Find(selector.Name!);
+            throw Unresolved();
         }
-
-        return local is { IsOpen: true } ? local
-            : selector.Id is { } id ? await host.ResolveAsync(id, timeout, cancellation)
-            : await host.ResolveAsync(selector.Name!, timeout, cancellation);
     }
 
     /// <inheritdoc cref="IGroupLogins.SelectAsync"/>
@@ -98,25 +94,10 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
             return (GraftNode.DefaultGroup, root);
         }
 
-        if (host is not null && DefaultGroup is null)
-        {
-            throw AccountErrors.Unavailable(AccountState.Opening);
-        }
-
-        HostedDatabase? database;
-        try
-        {
-            database = await ResolveAsync(selector, mayBeOutdated: true, HandshakeTimeout, cancellation);
-        }
-        catch (Exception failure) when (failure is GraftException or DatabaseException)
-        {
-            throw Unresolved();
-        }
-
-        if (database is null)
+        if (await ResolveAsync(selector, mayBeOutdated: true, HandshakeTimeout, cancellation) is not { } database)
         {
             // An ID reveals no name, so a client whose account was dropped with its database may learn the reason.
-            return selector.Id is { } dropped ? (dropped, new NoLogins()) : (default(GroupId), Missing);
+            return (selector.Id ?? default, selector.Id is null && HasNames ? Missing : new NoLogins());
         }
 
         NodeAuthenticator authenticator = For(database);
@@ -140,7 +121,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
     internal HelloRefusal? Judge(Hello hello, GroupId selected) =>
         Find(selected) is { } authenticator
             ? authenticator.Judge(hello)
-            : (selected == default ? Missing.Judge(hello) : null)
+            : (selected == default && HasNames ? Missing.Judge(hello) : null)
                 ?? new HelloRefusal(
                     HelloRefusal.NoSuchGroup,
                     0,
@@ -206,7 +187,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
                 await CatchUpAsync(timeout, cancellation);
             }
         }
-        catch (Exception failure) when (failure is ReadFailedException or ApplyHaltedException or DatabaseException)
+        catch (Exception failure) when (failure is ReadFailedException or ApplyHaltedException)
         {
             throw new RejectedException(RejectReason.NoLeader, failure.Message);
         }
@@ -219,18 +200,6 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
 
     private NodeAuthenticator? Find(GroupId group) =>
         host?.Find(group) is { } database && For(database) is { IsDropped: false } authenticator ? authenticator : null;
-
-    private async ValueTask TryCatchUpAsync(CancellationToken cancellation)
-    {
-        try
-        {
-            await (DefaultGroup?.Leader is null ? ValueTask.CompletedTask : CatchUpAsync(RefreshTimeout, cancellation));
-        }
-        catch (GraftException)
-        {
-            // A named database keeps serving while the default one has no quorum.
-        }
-    }
 
     private sealed class NoLogins : ILogins
     {

@@ -48,7 +48,7 @@ internal sealed class NodeAuthenticator(
 
     /// <summary>Whether this instance belongs to a named database that has been dropped.</summary>
     internal bool IsDropped =>
-        Database is { } own && (own.Closed.IsCancellationRequested || own.Machine.Retired.IsCancellationRequested);
+        Database is { } own && (own.Machine.Retired.IsCancellationRequested || Root!.Host!.Find(own.Id) is null);
 
     // The default database's instance, or null in that instance.
     private NodeAuthenticator? Root { get; init; }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Graft.Consensus;
 using Graft.Network;
+using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
@@ -17,6 +18,7 @@ internal sealed class ClusterView
     internal static readonly TimeSpan QueryTimeout = TimeSpan.FromMilliseconds(500);
 
     private string _otherCluster = "";
+    private HostedDatabase? _named;
 
     internal ClusterView(GraftNode node, NodeAddress address, ServerOptions options, Timeline timeline)
     {
@@ -42,13 +44,13 @@ internal sealed class ClusterView
     internal GraftGroup Group { get; private set; }
 
     /// <summary>The name of this view's database, or null for the default database.</summary>
-    internal string? DatabaseName { get; private set; }
+    internal string? DatabaseName => _named?.Name;
 
     /// <summary>The view of the default database.</summary>
     internal ClusterView Root { get; }
 
     /// <summary>The group of a named database, or null for the default database.</summary>
-    internal GroupId? NamedGroup => DatabaseName is null ? null : Group.Id;
+    internal GroupId? NamedGroup => _named?.Id;
 
     /// <summary>This node's advertised address.</summary>
     internal NodeAddress Address { get; }
@@ -62,6 +64,9 @@ internal sealed class ClusterView
 
     /// <summary>Returns the current cluster secret, or null if this node has none.</summary>
     internal Func<Credential?> Secret { get; init; } = static () => null;
+
+    /// <summary>This node's databases, or null if its state machine isn't SQLite.</summary>
+    internal DatabaseHost? Databases { get; init; }
 
     /// <summary>The archive for this node's writes, or null if archiving is off.</summary>
     internal NodeArchive? Archive { get; init; }
@@ -81,10 +86,10 @@ internal sealed class ClusterView
     internal bool IsVoter => Group.Members.IsVoter(Node.Id);
 
     /// <summary>Creates the view of a named database.</summary>
-    internal ClusterView For(GraftGroup group, string name)
+    internal ClusterView For(HostedDatabase database)
     {
         var view = (ClusterView)MemberwiseClone();
-        (view.Group, view.DatabaseName) = (group, name);
+        (view.Group, view._named) = (database.Group, database);
         return view;
     }
 

@@ -51,7 +51,7 @@ internal sealed class ApiServices : IAsyncDisposable
         Default = new DatabaseServices(this, cluster, database, logins);
         Named = new NamedServices(cluster.Databases, named => new DatabaseServices(
             this,
-            cluster.For(named.Group, named.Name),
+            cluster.For(named),
             new ReplicatedDatabase(named.Database),
             logins.For(logins.Databases.For(named))
         ));

@@ -140,7 +140,7 @@ internal sealed class DatabaseResolver(ApiServices node)
         }
 
         // The request's header keeps a relayed request in this group, whatever the name means on the other node.
-        exchange.Database = new DatabaseLogin(selector.Name ?? services.Cluster.DatabaseName!, services.Logins, caller);
+        exchange.Database = new DatabaseLogin(services.Cluster.DatabaseName!, services.Logins, caller);
         exchange.Request.Headers[DatabaseSelector.IdHeader] = Confirm(exchange, services);
         return services;
     }
@@ -183,20 +183,14 @@ internal sealed class DatabaseResolver(ApiServices node)
         bool mayBeOutdated
     )
     {
-        HostedDatabase? database;
-        try
-        {
-            database = await _access.ResolveAsync(selector, mayBeOutdated, exchange.Timeout, exchange.Aborted);
-        }
-        catch (Exception failure) when (failure is GraftException or DatabaseException)
-        {
-            throw DatabaseAccess.Unresolved();
-        }
-
-        return database is null ? null
-            : selector is { Id: { } id, Name: { } name }
-            && !name.Equals(database.Name, StringComparison.OrdinalIgnoreCase)
-                ? throw DatabaseSelector.Conflict(name, DatabaseSelector.Format(id))
+        HostedDatabase? database = await _access.ResolveAsync(
+            selector,
+            mayBeOutdated,
+            exchange.Timeout,
+            exchange.Aborted
+        );
+        return database is null || selector.Name?.Equals(database.Name, StringComparison.OrdinalIgnoreCase) == false
+            ? null
             : node.Named.Find(database) ?? throw DatabaseAccess.Unresolved();
     }
 
@@ -208,16 +202,18 @@ internal sealed class DatabaseResolver(ApiServices node)
     }
 
     // 404 is the status that libSQL's server uses for an unknown namespace.
-    private static Task RefuseMissingAsync(RequestContext exchange, DatabaseSelector selector) =>
-        RefuseAsync(
-            exchange,
-            RpcCall.IsCall(exchange.Request)
-                ? new RejectedException(RejectReason.NoSuchGroup, selector.NotFound)
-                : new HranaException(HranaException.NoDatabase, selector.NotFound)
-                {
-                    Status = selector.Id is null ? StatusCodes.Status404NotFound : StatusCodes.Status410Gone,
-                }
-        );
+    private Task RefuseMissingAsync(RequestContext exchange, DatabaseSelector selector) =>
+        selector is { Id: { } id, Name: { } name } && node.Cluster.Databases?.Find(id) is { IsOpen: true } other
+            ? throw DatabaseSelector.Conflict(name, other.Name)
+            : RefuseAsync(
+                exchange,
+                RpcCall.IsCall(exchange.Request)
+                    ? new RejectedException(RejectReason.NoSuchGroup, selector.NotFound)
+                    : new HranaException(HranaException.NoDatabase, selector.NotFound)
+                    {
+                        Status = selector.Id is null ? StatusCodes.Status404NotFound : StatusCodes.Status410Gone,
+                    }
+            );
 
     private static Task RefuseAsync(RequestContext exchange, Exception failure)
     {

@@ -176,10 +176,6 @@ public sealed partial class GraftServer : IAsyncDisposable
             ChangesLibrary = machine.LeavesOtherLibrary,
             FindDamage = () => machine.StructuralDamage,
             SharesReaders = true,
-            Turns = new ExpensiveWriteScheduler(machine.TookLong, options.DefaultTimeout, TimeProvider.System)
-            {
-                Activity = machine.Activity,
-            },
             Parts = parts,
         };
         GraftServer server;
@@ -300,6 +296,8 @@ public sealed partial class GraftServer : IAsyncDisposable
         var authenticator = new NodeAuthenticator(_secrets, seams.Accounts, TimeProvider.System, Warn)
         {
             SharesReaders = seams.SharesReaders,
+            Host = seams.Databases,
+            NodeTime = seams.Parts.Time ?? TimeProvider.System,
             Tokens = new TokenUsage(_options.DataDirectory),
             State = () => _hasNoCluster ? AccountState.NoCluster : seams.AccountState(),
             WaitForState = seams.WaitForAccounts,
@@ -323,7 +321,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             Network = port,
             Guard = authenticator,
             Router = seams.Router,
-            Turns = seams.Turns,
+            GroupTurns = ExpensiveWriteScheduler.PerDatabase(seams.Databases, _options.DefaultTimeout),
             Vitals = async () =>
                 seams.Parts.Vitals(
                     Volatile.Read(ref _api) is { } api ? await api.Vitals.ReadAsync() : new NodeVitals()
@@ -371,6 +369,7 @@ public sealed partial class GraftServer : IAsyncDisposable
             Network = port,
             Secret = () => authenticator.Credential,
             Archive = _archive,
+            Databases = seams.Databases,
             HasApplication = seams.Parts.Application is not null,
         };
         CookieAuthentication? pages = _console is null
@@ -518,9 +517,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         {
             do
             {
-                // Reading the account state starts the catch-up check, so even a node without clients detects when
-                // catch-up is complete.
-                _ = authenticator.State();
+                authenticator.Databases.CheckStates();
                 node.JudgeAgain();
             } while (await timer.WaitForNextTickAsync(_ended.Token));
         }
@@ -549,6 +546,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         client?.Begin();
         try
         {
+            DatabaseSelector.RemovePrefix(context.Request);
             _gate.Origins.SetHeaders(context);
             if (await relay.TryServeAsync(context))
             {

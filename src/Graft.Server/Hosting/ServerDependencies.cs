@@ -46,9 +46,6 @@ internal sealed record ServerDependencies
     /// <summary>Whether the state machine supports <see cref="SqlWire.QueryFrom"/>.</summary>
     internal bool SharesReaders { get; init; }
 
-    /// <summary>Schedules when expensive writes enter the log.</summary>
-    internal IWriteTurns? Turns { get; init; }
-
     /// <summary>Routes SQL to the databases of the <c>graft run</c> application. Null if there is none.</summary>
     internal ApplicationRouter? Router { get; init; }
 

@@ -207,21 +207,29 @@ internal sealed class DatabaseHost : IAsyncDisposable
     /// <returns>Null if the database definitely doesn't exist, or is being dropped.</returns>
     /// <exception cref="GraftException">This node couldn't tell in time.</exception>
     internal ValueTask<HostedDatabase?> ResolveAsync(string name, TimeSpan timeout, CancellationToken cancellation) =>
-        ResolveAsync(() => Find(name), timeout, cancellation);
+        ResolveAsync(() => Find(name), isDoubted: false, timeout, cancellation);
+
+    /// <summary>Resolves a name that may have been reused, although this node still has an open database.</summary>
+    /// <inheritdoc cref="ResolveAsync(string, TimeSpan, CancellationToken)"/>
+    internal ValueTask<HostedDatabase?> RefreshAsync(string name, TimeSpan timeout, CancellationToken cancellation) =>
+        ResolveAsync(() => Find(name), isDoubted: true, timeout, cancellation);
 
     /// <inheritdoc cref="ResolveAsync(string, TimeSpan, CancellationToken)"/>
     internal ValueTask<HostedDatabase?> ResolveAsync(GroupId id, TimeSpan timeout, CancellationToken cancellation) =>
-        Node.NamedGroups.IsDeleted(id) ? default : ResolveAsync(() => Find(id), timeout, cancellation);
+        Node.NamedGroups.IsDeleted(id)
+            ? default
+            : ResolveAsync(() => Find(id), isDoubted: false, timeout, cancellation);
 
     private async ValueTask<HostedDatabase?> ResolveAsync(
         Func<HostedDatabase?> find,
+        bool isDoubted,
         TimeSpan timeout,
         CancellationToken cancellation
     )
     {
         CallerContext.Leave();
         HostedDatabase? found = find();
-        if (found is { IsDefault: true } or { IsOpen: true, Group.Leader: not null })
+        if (found is { IsDefault: true } || (!isDoubted && found is { IsOpen: true, Group.Leader: not null }))
         {
             return found;
         }
