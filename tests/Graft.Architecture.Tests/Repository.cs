@@ -384,7 +384,7 @@ internal static class Repository
             "Replicas",
             "StatementReplication",
             "EffectsReplication",
-            ".",
+            ".","Databases",
         ],
     };
 

@@ -57,10 +57,10 @@ internal sealed record RestoredDatabase(
                 ? null
                 : await ArchivedMetadata.FindPredecessorAsync(archive, target, restorePoint, now, cancellation);
             GroupSource source = await input.FindAsync(run, archive, cancellation, predecessor, target?.Cluster);
-            if (selection is { Database: DatabaseNames.Own })
+            if (selection is { Database: ProgramDatabaseNames.Own })
             {
                 source = selection.IsBundle
-                    ? throw Failure.Usage($"--database {DatabaseNames.Own} requires --to")
+                    ? throw Failure.Usage($"--database {ProgramDatabaseNames.Own} requires --to")
                     : new GroupSource(archive.Store, archive.Keys, source.Cluster, GraftNode.DefaultGroup);
             }
             else if (

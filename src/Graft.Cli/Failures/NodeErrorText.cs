@@ -35,8 +35,8 @@ internal static class NodeErrorText
     internal static bool NeedsDatabaseName(RejectedException rejected) =>
         rejected.Reason == RejectReason.Malformed
         && (
-            rejected.Message.Contains(DatabaseNames.Specify, StringComparison.Ordinal)
-            || rejected.Message.Contains(DatabaseNames.Available, StringComparison.Ordinal)
+            rejected.Message.Contains(ProgramDatabaseNames.Specify, StringComparison.Ordinal)
+            || rejected.Message.Contains(ProgramDatabaseNames.Available, StringComparison.Ordinal)
         );
 
     /// <summary>

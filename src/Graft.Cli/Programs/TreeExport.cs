@@ -35,7 +35,7 @@ internal sealed record TreeExport(LocalDatabase File, string? Name, TreeTotals? 
         bool isSingle = tree.List(default) is [{ Entry.Kind: TreeEntryKind.Database }] && selection.Root is null;
         if (selection.Database is not null || isSingle)
         {
-            string name = DatabaseNames.Find(ProgramData.ListDatabases(tree), selection.Database, out string error)
+            string name = ProgramDatabaseNames.Find(ProgramData.ListDatabases(tree), selection.Database, out string error)
                 ?? throw Refused($"at this restore point, {error}");
             string partial = scratch.PathOf("restored.db");
             LocalDatabase database = WriteDatabase(run, tree, TreePath.Of(name), partial, cancellationToken);

@@ -100,7 +100,7 @@ internal sealed class ProgramRestore(
     }
 
     private static string ChooseDatabase(ProgramTarget target, string? name) =>
-        DatabaseNames.Find([.. target.Databases.Keys], name, out string error)
+        ProgramDatabaseNames.Find([.. target.Databases.Keys], name, out string error)
         // The node decides whether the path is that of a SQLite file that the application hasn't opened yet.
         ?? (
             name is not null && target.Directories.Any(root => name.StartsWith($"{root}/", StringComparison.Ordinal))

@@ -119,7 +119,7 @@ internal sealed class ProgramApi(
                         : null,
             })
         );
-        response["default_database"] = DatabaseNames.Find(replicated, first, out _);
+        response["default_database"] = ProgramDatabaseNames.Find(replicated, first, out _);
         response["directories"] = ArrayOf(directories.Select(static name => (JsonNode)name));
         response["entries"] = (long)(tree?.EntryCount ?? 0);
         response["bytes"] = tree?.TotalBytes ?? 0;

@@ -127,7 +127,7 @@ internal sealed class ProgramData(ProgramOptions options, PageStateMachine machi
     }
 
     private static string Choose(string[] known, string? name) =>
-        DatabaseNames.Find(known, name, out string error) ?? throw new RequestRefusedException(error);
+        ProgramDatabaseNames.Find(known, name, out string error) ?? throw new RequestRefusedException(error);
 
     private void Copy(string path, Stream target, CancellationToken cancellationToken)
     {

@@ -123,7 +123,7 @@ internal sealed class RestoreApi(
                 .ListDatabases(tree)
                 .Union(options.Databases.Select(static database => database.Name), StringComparer.Ordinal),
         ];
-        return DatabaseNames.Find(known, name is "" ? null : name, out string error)
+        return ProgramDatabaseNames.Find(known, name is "" ? null : name, out string error)
             ?? throw new RequestRefusedException(error);
     }
 

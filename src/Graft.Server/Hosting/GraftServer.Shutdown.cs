@@ -31,7 +31,12 @@ public sealed partial class GraftServer
         await AttemptAsync(async () => await (_api?.DisposeAsync() ?? ValueTask.CompletedTask));
         await AttemptAsync(() => _export?.BeginEndAsync() ?? Task.CompletedTask);
         await AttemptAsync(async () => await (_archive?.DisposeAsync() ?? ValueTask.CompletedTask));
-        _database?.Machine.Remote.Drain.Timeout = deadline.LimitTransactions(_options.DrainTimeout);
+await AttemptAsync(async () => await (Databases?.DisposeAsync() ?? ValueTask.CompletedTask));
+foreach (Sqlite.SqliteStateMachine machine in Databases?.Machines ?? [])
+{
+machine.Remote.Drain.Timeout = deadline.LimitTransactions(_options.DrainTimeout);
+}
+
         await AttemptAsync(async () => await (_node?.DisposeAsync() ?? ValueTask.CompletedTask));
         _timeline.Close();
         await AttemptAsync(async () =>
@@ -47,7 +52,7 @@ public sealed partial class GraftServer
         });
         await AttemptAsync(async () => await _web.DisposeAsync());
         await AttemptAsync(() => _export?.EndAsync() ?? Task.CompletedTask);
-        await AttemptAsync(async () => await (_database?.Machine.DisposeAsync() ?? ValueTask.CompletedTask));
+        await AttemptAsync(async () => await (Databases?.Default.DisposeAsync() ?? ValueTask.CompletedTask));
         _ended.Dispose();
         _gate.Dispose();
         if (failure is not null)

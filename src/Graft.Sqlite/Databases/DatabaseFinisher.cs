@@ -76,7 +76,7 @@ internal sealed class DatabaseFinisher(DatabaseHost host) : IAsyncDisposable
             }
         }
         catch (Exception failure)
-            when (failure is GraftException or DatabaseException or ApplyHaltedException or OperationCanceledException)
+            when (failure is GraftException or DatabaseException or OperationCanceledException)
         {
             // The list of databases shows the phase, and the health report shows the cause.
             await Time.PauseAsync(RetryPause, database.Closed);

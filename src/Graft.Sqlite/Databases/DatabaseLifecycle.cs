@@ -12,8 +12,8 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
     /// <summary>Completes once the archive has all entries of a retired database. Null without an archive.</summary>
     internal Func<HostedDatabase, CancellationToken, Task>? Seal { get; set; }
 
-    /// <summary>Why this kind of node can't create databases; null if it can.</summary>
-    internal string? Unsupported { get; set; }
+    /// <summary>Whether this is a node of <c>graft run</c>, which can't create databases.</summary>
+    internal bool RunsApplication { get; set; }
 
     private NamedGroups Registry => host.Node.NamedGroups;
 
@@ -116,7 +116,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
             await step;
             return null;
         }
-        catch (Exception failure) when (failure is GraftException or ApplyHaltedException)
+        catch (GraftException failure)
         {
             return failure.Message;
         }
@@ -124,9 +124,10 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
 
     private async Task ThrowIfUnsupportedAsync(Attempts attempts)
     {
-        if (Unsupported is { } reason)
+        if (RunsApplication)
         {
-            throw new DatabaseException(DatabaseError.Unsupported, reason);
+            throw new DatabaseException(DatabaseError.Unsupported, "Databases can't be created under graft run, where the application creates its own files. Use a "
+ + "cluster of graft start.");
         }
 
         await host.CatchUpAsync(attempts.Left, attempts.Cancellation);
@@ -274,12 +275,12 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
 
     private DatabaseInfo Describe(GroupId id)
     {
+NamedGroup? named = Registry.Find(id);
         if (host.Find(id) is not { Machine: var machine } database)
         {
-            return new DatabaseInfo("", id, DatabasePhase.Dropping, 0, 0, 0);
+            return new DatabaseInfo("", id, named is null ? DatabasePhase.Dropping : DatabasePhase.Creating, 0, 0, 0);
         }
 
-        NamedGroup? named = Registry.Find(id);
         DatabasePhase phase =
             database.IsRetired ? DatabasePhase.Dropping
             : named is null && !database.IsDefault ? DatabasePhase.Unregistered

@@ -50,7 +50,7 @@ internal sealed class DatabaseSteps(DatabaseHost host, GroupId id, Attempts atte
     private Task RunAsync(Func<HostedDatabase, bool> isDone, Func<HostedDatabase, Task> write) =>
         attempts.RetryAsync(async () =>
         {
-            if (host.Find(id) is not { } database || isDone(database))
+            if (Find() is not { } database || isDone(database))
             {
                 return;
             }
@@ -65,6 +65,9 @@ internal sealed class DatabaseSteps(DatabaseHost host, GroupId id, Attempts atte
                 await write(database);
             }
         });
+
+    private HostedDatabase? Find() =>
+        host.Find(id) ?? (host.Node.NamedGroups.IsDeleted(id) ? null : throw new RejectedException(RejectReason.NoLeader, "The database hasn't started on this node yet."));
 
     // Every member has the default database's engine, whereas this node's own may be newer.
     private async Task AgreeAsync(HostedDatabase database)

@@ -108,7 +108,7 @@ public sealed class ApplicationStatusTests
         await using ApplicationServer node = await ApplicationServer.StartAsync(Configure, "shop.db");
         await node.RestoreAsync(node.WriteDatabase("shop.db", Shop));
         await node.RunAsync("archive", "snapshot");
-        string[] own = ["--database", DatabaseNames.Own];
+        string[] own = ["--database", ProgramDatabaseNames.Own];
 
         TestTerminal dump = await node.RunAsync(["dump", .. own]);
         await node.RunAsync(["restore", archive, "--to", node.PathOf("old.db"), .. own]);

@@ -1,7 +1,7 @@
 namespace Graft.Programs;
 
 /// <summary>Resolves the names by which users refer to an application's databases.</summary>
-internal static class DatabaseNames
+internal static class ProgramDatabaseNames
 {
     /// <inheritdoc cref="Server.OwnDatabase.Name"/>
     internal const string Own = Server.OwnDatabase.Name;
