@@ -17,6 +17,7 @@ step bugs-disk 'Full disks' ./swarm --kill-table --layer disk --budget-seeds 50 
 step bugs-rollout 'Automated restarts and replacements' \
   ./swarm --kill-table --layer rollout --budget-seeds 50 --budget 600
 step bugs-slow 'Slow and hanging disks' ./swarm --kill-table --layer slow --budget-seeds 50 --budget 300
+step bugs-named 'Creating and dropping databases' ./swarm --kill-table --layer named --budget-seeds 50 --budget 120
 step generated-sql 'Deterministic SQL, with one script per seed' ./swarm --layer input --effects --minutes 15
 
 step chaos-start 'Exactly-once writes under real faults' ./chaos --layer start --minutes 15 --seed 2

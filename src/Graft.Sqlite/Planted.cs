@@ -26,5 +26,5 @@ internal static partial class Planted
     internal const bool ChangesOutliveRollback = Id == nameof(ChangesOutliveRollback); // row-changes.md, R1
     internal const bool ExpiredChangesSkipped = Id == nameof(ExpiredChangesSkipped); // row-changes.md, R4
     internal const bool WaiterPassesItsChange = Id == nameof(WaiterPassesItsChange); // row-changes.md, R6
-    internal const bool RetiredAcceptsWrites = Id == nameof(RetiredAcceptsWrites); // databases.md, named databases
+    internal const bool RetiredAcceptsWrites = Id == nameof(RetiredAcceptsWrites); // databases.md
 }

@@ -10,7 +10,7 @@ internal sealed class Arguments
                        [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
                        [--rot] [--effects] [--write-lock]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
-               ./swarm --kill-table [--layer core|log|node|sqlite|program|files|disk|slow|rollout] [--budget-seeds K]
+               ./swarm --kill-table [--layer LAYER] [--budget-seeds K]
                        [--budget SECONDS] [--only NAME,...] [--part I/N]
           -p:PlantedBug=NAME build with this planted bug; must be the first argument
           --layer LAYER      the layer to simulate:
@@ -23,6 +23,7 @@ internal sealed class Arguments
                                disk     complete SQL nodes on small disks, which must keep accepting writes
                                slow     complete nodes on slow and hanging disks, which must keep committing writes
                                rollout  complete nodes that are restarted, wiped and replaced whenever all are ready
+                               named    complete SQL nodes that create and drop named databases
                                input    generated SQL on three databases, compared with plain SQLite
           --seeds N          number of seeds to run
           --from S           the first seed (default: 1)
@@ -46,7 +47,7 @@ internal sealed class Arguments
           --part I/N         with --kill-table: divide the planted bugs into N parts, and check only part I
         """;
 
-    private const string LayerNames = "core, log, node, sqlite, program, files, disk, slow, rollout or input";
+    private const string LayerNames = "core, log, node, sqlite, program, files, disk, slow, rollout, named or input";
     private const int EffectsEach = 4;
 
     internal bool IsKillTable { get; private set; }
@@ -68,6 +69,9 @@ internal sealed class Arguments
 
     /// <summary>Whether to simulate SQL nodes on disks of a fixed capacity.</summary>
     internal bool IsDisk { get; private set; }
+
+    /// <summary>Whether to simulate named databases.</summary>
+    internal bool IsNamed { get; private set; }
 
     /// <summary>Whether to simulate nodes on slow disks.</summary>
     internal bool IsSlow { get; private set; }
@@ -159,6 +163,7 @@ internal sealed class Arguments
                     arguments.IsDisk = value == "disk";
                     arguments.IsSlow = value == "slow";
                     arguments.IsRollout = value == "rollout";
+                    arguments.IsNamed = value == "named";
                     arguments.IsInput = value == "input";
                     i++;
                     break;
@@ -273,9 +278,10 @@ internal sealed class Arguments
                         or "disk"
                         or "slow"
                         or "rollout"
+                        or "named"
                 ? null
-                : "With --kill-table, --layer must be core, log, node, sqlite, program, files, disk, slow or rollout, "
-                    + $"but was '{layer}'.";
+                : "With --kill-table, --layer must be core, log, node, sqlite, program, files, disk, slow, rollout "
+                    + $"or named, but was '{layer}'.";
         }
 
         if ((IsShrinking || Faults is not null) && layer != "node")
@@ -297,6 +303,7 @@ internal sealed class Arguments
                 or "disk"
                 or "slow"
                 or "rollout"
+                or "named"
                 or "input"
             ) => $"--layer must be {LayerNames}, but was '{layer}'.",
             _ => Seeds == 0 && !IsShrinking

@@ -44,7 +44,7 @@ internal sealed partial class KillTable
         [
             .. lists
                 .SelectMany(list => ReadBugs(root, list))
-                .Where(bug => bug.NeedsSlowDisks == arguments.IsSlow)
+                .Where(bug => bug.NeedsSlowDisks == arguments.IsSlow && bug.NeedsDatabases == arguments.IsNamed)
                 .Where(bug => bug.NeedsFiniteDisk == arguments.IsDisk && bug.NeedsRollout == arguments.IsRollout),
         ];
         if (arguments.Only is { } only)
@@ -242,6 +242,7 @@ internal sealed partial class KillTable
             : _arguments.IsDisk ? "disk"
             : _arguments.IsSlow ? "slow"
             : _arguments.IsRollout ? "rollout"
+            : _arguments.IsNamed ? "named"
             : "core";
         return [.. rot, .. _arguments.WorkloadOptions, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
     }
@@ -304,7 +305,7 @@ internal sealed partial class KillTable
                 "src/Graft.Storage/Planted.Snapshots.cs",
             ]
         : arguments.IsDisk || arguments.IsRollout ? ["src/Graft/Planted.cs"]
-        : arguments.IsSqlite ? ["src/Graft.Sqlite/Planted.cs"]
+        : arguments.IsSqlite || arguments.IsNamed ? ["src/Graft.Sqlite/Planted.cs"]
         : arguments.IsProgram ? ["src/Graft.Supervisor/Planted.cs"]
         : arguments.IsFiles ? ["src/Graft.DatabasePages/Planted.cs", "src/Graft.Supervisor/Planted.Files.cs"]
         : ["src/Graft.Consensus/Planted.cs"];
@@ -341,6 +342,8 @@ internal sealed partial class KillTable
     internal readonly record struct Bug(string Project, string Name, string Exhibit)
     {
         internal bool NeedsSlowDisks => Exhibit == "slow disks";
+
+        internal bool NeedsDatabases => Exhibit == "databases.md";
 
         internal bool NeedsFiniteDisk => Exhibit == "disk-space.md";
 

@@ -27,6 +27,7 @@ internal sealed class SeedRun
             arguments.IsLog ? new LogLayer(arguments.AllowsRot)
             : arguments.IsFiles ? new FileLayer()
             : arguments.IsDisk ? new DiskLayer()
+            : arguments.IsNamed ? new NamedLayer()
             : arguments.IsSlow ? new SlowDiskLayer()
             : arguments.IsRollout ? new RolloutLayer()
             : arguments.IsInput ? new InputLayer(arguments.ForcesEffects)

@@ -41,6 +41,9 @@ internal sealed class DiskCluster : IDisposable
 
     internal List<DiskNode> Nodes { get; } = [];
 
+    /// <inheritdoc cref="DatabaseLifecycle.Seal"/>
+    internal Func<HostedDatabase, CancellationToken, Task>? Seal { get; set; }
+
     /// <summary>How often each event has occurred.</summary>
     internal Dictionary<string, long> Counts { get; } = new(StringComparer.Ordinal);
 
@@ -113,7 +116,7 @@ internal sealed class DiskCluster : IDisposable
                 await call(database);
                 ended.SetResult(null);
             }
-            catch (Exception failure) when (failure is GraftException or SqliteException)
+            catch (Exception failure) when (failure is GraftException or SqliteException or DatabaseException)
             {
                 ended.SetResult(failure);
             }
@@ -139,9 +142,13 @@ internal sealed class DiskCluster : IDisposable
         // Only to release SQLite's memory. In the dead process, no continuation can reach the restarted disk.
         SynchronizationContext? before = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(process);
-        _ = node.Machine?.DisposeAsync().AsTask();
+        foreach (SqliteStateMachine machine in node.Host?.Machines ?? [])
+        {
+            _ = machine.DisposeAsync().AsTask();
+        }
+
         SynchronizationContext.SetSynchronizationContext(before);
-        (node.Process, node.Machine, node.Database) = (null, null, null);
+        (node.Process, node.Host, node.Database) = (null, null, null);
     }
 
     private async Task RunNodeAsync(DiskNode node, SimulatedProcess process)
@@ -173,7 +180,7 @@ internal sealed class DiskCluster : IDisposable
             Meters = _meters,
             FlushTime = () => Random.Next(TimeSpan.Zero, TimeSpan.FromMilliseconds(4)),
         };
-        node.Machine = new SqliteStateMachine(
+        DatabaseHost host = node.Host = new DatabaseHost(
             new SqliteOptions
             {
                 Directory = "/",
@@ -187,10 +194,14 @@ internal sealed class DiskCluster : IDisposable
                     node.Overdraw();
                     return true;
                 },
-            }
+            },
+            node
         );
-        GraftNode started = await GraftNode.StartAsync(options, seams, _ => node.Machine, CancellationToken.None);
-        node.Database = new SqliteDatabase(started.Group(), node.Machine);
+        host.Lifecycle.Seal = Seal;
+        seams = seams with { GroupDeleted = host.OnDeleted, ListStoredGroups = host.ListStored };
+        GraftNode started = await GraftNode.StartAsync(options, seams, host.CreateMachine, CancellationToken.None);
+        host.Attach(started);
+        node.Database = host.All[0].Database;
         Exception? failure = await started.Failed;
         Loop.Fail($"invariant violated: no node stops by itself: {node.Name} {failure?.Message}", failure?.ToString());
     }

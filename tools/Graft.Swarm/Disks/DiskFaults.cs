@@ -32,7 +32,7 @@ internal sealed class DiskFaults(DiskCluster cluster)
 
     private Task LastAsync() => cluster.DelayAsync(_random.Next(0, 4000));
 
-    private async Task RestartAsync(DiskNode node, bool losesPower)
+    internal async Task RestartAsync(DiskNode node, bool losesPower)
     {
         cluster.Record(losesPower ? "power lost" : "killed", node.Name);
         cluster.Kill(node, losesPower);
@@ -40,7 +40,7 @@ internal sealed class DiskFaults(DiskCluster cluster)
         cluster.Start(node);
     }
 
-    private async Task IsolateAsync(DiskNode node)
+    internal async Task IsolateAsync(DiskNode node)
     {
         cluster.Record("isolated", node.Name);
         foreach (DiskNode other in cluster.Nodes.Where(other => other != node))

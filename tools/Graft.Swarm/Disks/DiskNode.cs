@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Network;
 using Graft.Simulation.Disks;
 using Graft.Simulation.Nodes;
@@ -7,7 +8,7 @@ using Graft.Storage;
 namespace Graft.Swarm;
 
 /// <summary>A machine whose log, snapshots and database share one disk.</summary>
-internal sealed class DiskNode(string name, SimulatedDisk disk, long capacity)
+internal sealed class DiskNode(string name, SimulatedDisk disk, long capacity) : IDatabaseFiles
 {
     internal string Name => name;
 
@@ -17,13 +18,29 @@ internal sealed class DiskNode(string name, SimulatedDisk disk, long capacity)
 
     internal SimulatedProcess? Process { get; set; }
 
-    internal SqliteStateMachine? Machine { get; set; }
+    internal DatabaseHost? Host { get; set; }
 
     /// <summary>The database, or null unless the node is running.</summary>
     internal SqliteDatabase? Database { get; set; }
 
     /// <summary>The space that another program occupies.</summary>
     internal long ForeignBytes { get; set; }
+
+    public IDisk DiskOf(GroupId id) => new DiskFolder(disk, $"{id}");
+
+    public IEnumerable<GroupId> List() =>
+        DatabaseDirectories.Parse(disk.VisibleFiles.Select(static file => file.Split('/')[0])).Distinct();
+
+    public void Delete(GroupId id)
+    {
+        string[] files = [.. disk.VisibleFiles.Where(file => file.StartsWith($"{id}/", StringComparison.Ordinal))];
+        foreach (string file in files)
+        {
+            // A real node renames the directory first, so a crash leaves all of the files or none.
+            disk.Delete(file);
+            disk.FlushDirectory(file[..file.LastIndexOf('/')]);
+        }
+    }
 
     internal DiskCapacity Measure() => new(Math.Max(0, capacity - ForeignBytes - disk.UsedBytes), capacity);
 

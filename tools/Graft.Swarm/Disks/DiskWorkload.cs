@@ -97,7 +97,7 @@ internal sealed class DiskWorkload(DiskCluster cluster, DiskPlan plan)
         for (int left = plan.Capacity - (2 * plan.Database); left > 0; )
         {
             // Beside the file and two snapshots, a write needs space in the log and in the journal.
-            int file = (int)(cluster.Nodes.Max(static node => node.Machine?.DatabaseBytes ?? 0) / DiskPlan.Unit);
+            int file = (int)(cluster.Nodes.Max(static node => node.Host?.Default.DatabaseBytes ?? 0) / DiskPlan.Unit);
             int fitting = Math.Clamp((plan.Capacity - (3 * file) - OverheadUnits) / 2, SmallUnits, plan.Database);
             int units = _random.Chance(400) ? fitting : _random.Next(SmallUnits, fitting);
             string update = Update(units);

@@ -1,0 +1,19 @@
+using Graft.Swarm;
+
+namespace Graft.Simulation.Tests;
+
+/// <summary>Runs a few seeds of <c>./swarm --layer named</c>.</summary>
+public sealed class NamedLayerTests
+{
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [Trait("Tier", "All")]
+    public void Creations_and_drops_survive_crashes_reproducibly(ulong seed)
+    {
+        SeedOutcome first = new NamedLayer().Simulate(seed, null);
+
+        Assert.Null(first.Failure);
+        Assert.Equal(first.Digest, new NamedLayer().Simulate(seed, static _ => { }).Digest);
+    }
+}
