@@ -81,6 +81,10 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
             string[] dumps = await Task.WhenAll(_nodes.Addresses.Select(DumpAsync));
             Assert.All(dumps, dump => Assert.Equal(dumps[0], dump));
             output.WriteLine($"{upgraded} upgraded: {writers.Sum(static each => each.Done)} writes done");
+            if (upgraded == _nodes.Addresses.Count - 2)
+            {
+                await AssertNoDatabaseCanBeCreatedAsync();
+            }
         }
 
         ILookup<int, (long Number, long Id)> rows = await ReadWritesAsync();
@@ -98,6 +102,16 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
             status => status.Contains($"\"sql_rules\":{NewestRules}", StringComparison.Ordinal)
         );
         await RunTransactionsAsync(released);
+        await _nodes.ExpectAsync(0, "database", "create", "shop", "-c", _nodes.Addresses[0]);
+        await _nodes.ExpectAsync(
+            0,
+            "command",
+            "CREATE TABLE writes(a)",
+            "--database",
+            "shop",
+            "-c",
+            _nodes.Addresses[^1]
+        );
 
         writers.ForEach(static writer => writer.Dispose());
     }
@@ -154,6 +168,14 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
 
         Assert.True(shell.Code == 0, shell.Error);
         Assert.Equal("01122", string.Concat(shell.Out.Where(char.IsAsciiDigit)));
+    }
+
+    // Only the last node runs the release. It must not serve the default database in the place of a named one.
+    private async Task AssertNoDatabaseCanBeCreatedAsync()
+    {
+        GraftCommand early = await _nodes.ExpectAsync(6, "database", "create", "shop", "-c", _nodes.Addresses[0]);
+        Assert.Contains("upgrade", early.Error, StringComparison.OrdinalIgnoreCase);
+        await _nodes.ExpectAsync(6, "command", "DELETE FROM writes", "--database", "shop", "-c", _nodes.Addresses[^1]);
     }
 
     private async Task ReplaceAsync(int at)

@@ -5,7 +5,7 @@ using Microsoft.EntityFrameworkCore;
 
 [assembly: AssemblyFixture(typeof(Graft.EntityFrameworkCore.Tests.SharedServer))]
 
-// A server has one database, and each test begins with an empty one.
+// The tests share the default database, and each one begins by emptying it.
 [assembly: CollectionBehavior(DisableTestParallelization = true)]
 
 namespace Graft.EntityFrameworkCore.Tests;

@@ -52,19 +52,20 @@ internal static class DatabaseCalls
             }
         );
 
-    /// <summary>Creates a database, and waits until it is open.</summary>
+    /// <summary>Creates a database, and waits until it is open. A repeated request ID succeeds again.</summary>
     internal static async Task<DatabaseInfo> CreateAsync(
         Invocation run,
         string name,
         long? maxBytes,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        string? request = null
     )
     {
         string body = JsonText.Of(json =>
         {
             json.WriteStartObject();
             json.WriteString("name", name);
-            json.WriteString("request_id", Guid.NewGuid());
+            json.WriteString("request_id", request ?? Guid.NewGuid().ToString());
             if (maxBytes > 0)
             {
                 json.WriteNumber("max_size", maxBytes.Value);

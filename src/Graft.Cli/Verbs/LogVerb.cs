@@ -83,7 +83,7 @@ internal static class LogVerb
             }
 
             (DirectoryListing identity, RecoveredGroup group) = DataDirectory.Read(path, disk =>
-                (LogTools.Describe(disk), GroupOf(LogTools.Verify(disk)))
+                (LogTools.Describe(disk), GroupOf(run, LogTools.Verify(disk)))
             );
             ulong start = Math.Max(
                 group.Start.At.Index.Value + 1,
@@ -166,7 +166,12 @@ internal static class LogVerb
             string[] typed = run.Typed.GetValue(arguments)!;
             LogIndex entryIndex = EntryNumber.Read(typed[^1], "show")!.Value;
             GroupId? group = groupOption.Read(run);
-            if (typed.Length == 1 && group is { } other && other != GraftNode.DefaultGroup)
+            if (
+                typed.Length == 1
+                && group is { } other
+                && other != GraftNode.DefaultGroup
+                && !GroupNames.IsAssigned(other)
+            )
             {
                 throw Failure.Usage(
                     $"the log of {other} can only be read from a node's data directory",
@@ -176,11 +181,11 @@ internal static class LogVerb
 
             LogRow entry =
                 typed.Length == 1
-                    ? await PeerLog.FindAsync(run, entryIndex, cancellation)
+                    ? await PeerLog.FindAsync(group is { } id ? run.ForGroup(id) : run, entryIndex, cancellation)
                     : LogRow.Of(
                         DataDirectory.Read(typed[0], disk =>
                             LogTools
-                                .Export(disk, group ?? GroupOf(LogTools.Verify(disk)).Id, entryIndex, entryIndex)
+                                .Export(disk, group ?? GroupOf(run, LogTools.Verify(disk)).Id, entryIndex, entryIndex)
                                 .Single()
                         )
                     );
@@ -213,7 +218,7 @@ internal static class LogVerb
             }
 
             end.HasResponse = true;
-            RecoveredGroup group = DataDirectory.Read(path, static disk => GroupOf(LogTools.Verify(disk)));
+            RecoveredGroup group = DataDirectory.Read(path, disk => GroupOf(run, LogTools.Verify(disk)));
             ulong next =
                 Math.Max(group.Start.At.Index.Value, group.Last.Index.Value - Math.Min(group.Last.Index.Value, 10)) + 1;
             while (!end.Token.IsCancellationRequested)
@@ -316,10 +321,12 @@ internal static class LogVerb
         return checks.ToString();
     }
 
-    private static RecoveredGroup GroupOf(LogVerdict verdict) =>
-        verdict.Groups.FirstOrDefault(static group => group.Id == GraftNode.DefaultGroup)
-        ?? verdict.Groups.FirstOrDefault()
-        ?? throw new FailureException(
-            new Failure(FailureCode.Refused, "the log is empty: the node has not joined a cluster yet")
-        );
+    private static RecoveredGroup GroupOf(Invocation run, LogVerdict verdict) =>
+        run.Database is not null
+            ? throw Failure.Usage("a database can't be selected by name in a data directory; omit the directory")
+            : verdict.Groups.FirstOrDefault(static group => group.Id == GraftNode.DefaultGroup)
+                ?? verdict.Groups.FirstOrDefault()
+                ?? throw new FailureException(
+                    new Failure(FailureCode.Refused, "the log is empty: the node has not joined a cluster yet")
+                );
 }

@@ -71,6 +71,7 @@ internal sealed class ClusterReport(ClusterView cluster)
             ["commit"] = status.Commit.Value,
             ["applied"] = status.Applied.Value,
             ["members_index"] = status.Raft?.MembershipIndex.Value ?? 0,
+            ["named_databases"] = cluster.Node.NamedGroups.List().Count,
             ["ready"] = status.IsReady,
             ["nodes"] = nodes,
             ["quorum"] = new JsonObject

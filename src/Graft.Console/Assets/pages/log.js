@@ -44,7 +44,7 @@ export default function log(page) {
     ? page.load(signal => get('/status', { query: { key: 'store.raft.commit_index' }, signal }))
     : null;
   const committed = () => (own ? own.data : live.cluster?.commit);
-  own && page.every(1000, own.reload);
+  own && page.poll(1000, own);
 
   /** @param {Record<string, any>} request @param {'new' | 'old'} side */
   const fetch = async (request, side) => {

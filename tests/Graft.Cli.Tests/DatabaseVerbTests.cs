@@ -1,0 +1,85 @@
+using System.Text.Json;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests <c>graft database</c> and the <c>--database</c> option.</summary>
+public sealed class DatabaseVerbTests(ImportServer server) : IClassFixture<ImportServer>
+{
+    private const int Refused = (int)FailureCode.Refused;
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_database_is_created_listed_and_dropped_only_with_confirmation()
+    {
+        await server.RunAsync(0, "database", "create", "Blog", "--max-size", "5MiB");
+        await server.RunAsync(Refused, "database", "create", "blog");
+        await server.RunAsync(Refused, "database", "drop", "blog");
+        await server.RunAsync(Refused, "database", "drop", "main", "--yes");
+
+        using JsonDocument list = JsonDocument.Parse((await server.RunAsync(0, "database", "list", "--json")).Out);
+        JsonElement blog = list
+            .RootElement.GetProperty("databases")
+            .EnumerateArray()
+            .Single(static each => each.GetProperty("name").ValueEquals("blog"));
+        await server.RunAsync(0, "database", "drop", "BLOG", "--yes");
+        await server.RunAsync(0, "database", "create", "blog");
+
+        Assert.Equal(5 << 20, blog.GetProperty("maxBytes").GetInt64());
+        await server.RunAsync(Refused, "database", "drop", "--database-id", $"{blog.GetProperty("id")}", "--yes");
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task Commands_act_on_the_selected_database_only()
+    {
+        await server.RunAsync(0, "database", "create", "shop");
+        await server.RunAsync(0, "import", await server.SaveAsync("pears.csv", "a\n1\n"), "--database", "shop");
+        await server.RunAsync(0, "configuration", "set", "write-time-limit=47s", "--database", "shop");
+        (string Mark, string[] Words)[] reads =
+        [
+            ("pears", ["query", "SELECT name FROM sqlite_master"]),
+            ("pears", ["dump"]),
+            ("pears", ["sql", ".dump"]),
+            ("pears", ["log", "list"]),
+            ("47s", ["configuration"]),
+        ];
+
+        foreach ((string mark, string[] words) in reads)
+        {
+            TestTerminal named = await server.RunAsync(0, [.. words, "--database", "shop"]);
+            TestTerminal usual = await server.RunAsync(0, [.. words, "--database", "default"]);
+
+            Assert.Contains(mark, named.Out, StringComparison.Ordinal);
+            Assert.DoesNotContain(mark, usual.Out, StringComparison.Ordinal);
+            await server.RunAsync(Refused, [.. words, "--database", "missing"]);
+        }
+    }
+
+    [Theory]
+    [InlineData("", "command", "SELECT 1")]
+    [InlineData("a&b", "command", "SELECT 1")]
+    [InlineData("a&b", "query", "SELECT 1")]
+    [InlineData("shop", "member", "list")]
+    public Task A_malformed_or_inapplicable_name_is_a_usage_error(string name, string verb, string argument) =>
+        server.RunAsync((int)FailureCode.Usage, verb, argument, "--database", name);
+
+    [Theory]
+    [InlineData("user", "shop")]
+    [InlineData("member", null)]
+    public void The_variable_does_not_apply_to_commands_for_the_whole_cluster(string verb, string? expected)
+    {
+        var terminal = new TestTerminal { Variables = { ["GRAFT_DATABASE"] = "shop" } };
+
+        Assert.Equal(expected, GraftProgram.Read([verb, "list"], terminal.Terminal).Database);
+    }
+
+    [Fact]
+    public void Suggested_commands_keep_the_database()
+    {
+        var failure = new Failure(FailureCode.Error, "") { Hints = ["graft doctor", "graft command --resolve 1/2"] };
+
+        string hints = string.Join(", ", new DatabaseChoice("shop").Apply(failure).Hints);
+
+        Assert.Equal("graft doctor, graft command --database shop --resolve 1/2", hints);
+    }
+}
