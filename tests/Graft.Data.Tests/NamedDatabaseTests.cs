@@ -3,6 +3,7 @@ using System.Transactions;
 using Graft.Network;
 using Graft.Sqlite;
 using Graft.Testing;
+using Graft.Tests.Support;
 using Graft.TestServer;
 
 namespace Graft.Data.Tests;
@@ -157,14 +158,13 @@ public sealed class NamedDatabaseTests(NamedDatabaseTests.OwnServer fixture)
             "app",
             AccountRights.None with
             {
-                ReadsAll = true,
-                WritesAll = true,
+                Everywhere = TableAccess.Full,
             },
             Verifier.OfPassword("a password")
         );
-        await server
-            .Server.Databases!.Find("tenant")!
-            .Group.WriteAsync(SqlWire.Encode(account), new WriteOptions { Timeout = HangLimit.Duration }, Cancellation);
+        GraftNode node = server.Server.Node;
+        await node.Group(node.NamedGroups.Find("tenant")!.Id)
+            .WriteAsync(SqlWire.Encode(account), new WriteOptions { Timeout = HangLimit.Duration }, Cancellation);
         return $"{text};Username=app;Password=a password";
     }
 
