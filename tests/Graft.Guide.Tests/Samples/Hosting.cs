@@ -65,6 +65,19 @@ static class Hosting
         await node.DeleteGroupAsync(tenant.Id);
     }
 
+    public static void AddCounters(WebApplicationBuilder builder)
+    {
+        builder.Services.AddGraftGroups<Counter, Add, long>(id => id.Value is >= 1000 and < 1_000_000);
+    }
+
+    public static async Task UseCountersAsync(RaftGroups<Counter, Add, long> counters)
+    {
+        RaftNode<Counter, Add, long> counter = await counters.CreateAsync(new GroupId(1042));
+        await counter.ProposeAsync(new Add(5));
+        long total = await counters.Get(new GroupId(1042)).ProposeAsync(new Add(1));
+        await counters.DeleteAsync(new GroupId(1042));
+    }
+
     public static async Task CallRemotelyAsync()
     {
         await using var client = new GraftClient(new ClientOptions { Seeds = [NodeAddress.Parse("10.0.0.1:4101")] });

@@ -1,0 +1,126 @@
+using Graft.Consensus;
+
+namespace Graft.Tests;
+
+/// <summary>Tests the replicated decisions about named groups.</summary>
+public sealed class GroupNameTableTests
+{
+    private static readonly Membership Members = Membership.Of(1, 2, 3);
+    private static readonly GroupId FirstId = new((1UL << 52) + (1UL << 32) + 1);
+
+    private readonly SystemState _state = new();
+
+    private GroupRegistry Registry => _state.Groups;
+
+    [Fact]
+    public void A_retry_recognizes_its_creation_and_another_request_does_not()
+    {
+        Assert.Equal(new GroupCreation(GroupCreationOutcome.Created, FirstId), Apply(Creation("Shop")));
+        Assert.Equal(new GroupCreation(GroupCreationOutcome.Created, FirstId), Apply(Creation("Shop")));
+        Assert.Equal(new GroupCreation(GroupCreationOutcome.NameTaken, FirstId), Apply(Creation("sHOP", request: 2)));
+    }
+
+    [Fact]
+    public void A_delayed_attempt_does_not_bring_back_a_deleted_name()
+    {
+        NameCommand creation = Creation("shop");
+        Apply(creation);
+        Apply(new NameCommand(NameAction.Delete, FirstId));
+
+        Assert.Null(Apply(creation));
+        Assert.Empty(Registry.Named);
+    }
+
+    [Fact]
+    public void A_held_name_keeps_its_place_until_it_is_released()
+    {
+        for (int i = 0; i < 200; i++)
+        {
+            Create($"db{i}");
+        }
+
+        Apply(new NameCommand(NameAction.DeleteAndHold, FirstId));
+        Apply(new NameCommand(NameAction.Delete, FirstId));
+
+        Assert.Equal(GroupCreationOutcome.NameHeld, Apply(Creation("db0"))?.Outcome);
+        Assert.Equal(GroupCreationOutcome.LimitReached, Apply(Creation("more"))?.Outcome);
+        Apply(new NameCommand(NameAction.Release, FirstId));
+        Assert.Equal(FirstId.Value + 200, Create("db0").Value);
+    }
+
+    [Fact]
+    public void Tombstones_survive_a_snapshot_and_take_one_range_per_live_group()
+    {
+        var random = new SeededRandom(1);
+        List<GroupId> live = [.. Enumerable.Range(0, 5).Select(i => Create($"db{i}"))];
+        int size = Registry.Size;
+        for (int i = 0; i < 10_000; i++)
+        {
+            int slot = (int)(random.NextUInt64() % 5);
+            Apply(new NameCommand(NameAction.Delete, live[slot]));
+            live[slot] = Create($"db{slot}");
+        }
+
+        var restored = new SystemState();
+        using var snapshot = new MemoryStream(_state.Encode());
+        restored.Restore(snapshot);
+
+        IEnumerable<GroupId> all = Enumerable.Range(0, 10_005).Select(static i => new GroupId(FirstId.Value + (uint)i));
+        Assert.Equal(live.Order(), all.Where(id => !restored.Groups.IsDeleted(id)));
+        Assert.Equal([7], restored.Groups.Names.Find("DB0")!.Settings.ToArray());
+        Assert.InRange(restored.Groups.Size, size, size + (5 * 16));
+    }
+
+    [Fact]
+    public void Chosen_and_assigned_IDs_never_collide()
+    {
+        Registry.TryRecord(GroupRegistry.Encode(FirstId, Members), out _, out _);
+
+        GroupId named = Create("shop");
+
+        Assert.NotEqual(FirstId, named);
+        Assert.False(Registry.TryRecord(GroupRegistry.Encode(named, Members), out _, out _));
+        Assert.False(Registry.TryDelete(GroupRegistry.Encode(named), out _));
+        Assert.False(Registry.TryChangeNames(new NameCommand(NameAction.Delete, FirstId).Encode(), 0, out _));
+    }
+
+    [Fact]
+    public void A_restored_backup_keeps_the_names_of_its_groups_and_holds_none()
+    {
+        (GroupId kept, GroupId omitted) = (Create("kept"), Create("omitted"));
+        Apply(new NameCommand(NameAction.DeleteAndHold, Create("held")));
+
+        Registry.Replace([kept], Membership.Of(9));
+
+        Assert.Equal([kept], Registry.Live);
+        Assert.Equal(Membership.Of(9), Assert.Single(Registry.Named).Members);
+        Assert.True(Registry.IsDeleted(omitted));
+    }
+
+    [Fact]
+    public void A_truncated_command_or_an_invalid_name_is_rejected()
+    {
+        byte[] command = Creation("shop").Encode();
+
+        Assert.All(Enumerable.Range(0, command.Length), length =>
+            Assert.Null(NameCommand.TryRead(command.AsSpan(0, length)))
+        );
+        Assert.Null(NameCommand.TryRead(Creation("../shop").Encode()));
+        Assert.Null(NameCommand.TryRead(new NameCommand(NameAction.Delete, GroupRegistry.First).Encode()));
+    }
+
+    private NameCommand Creation(string name, int request = 1) =>
+        new(
+            NameAction.Create,
+            Registry.Names.LastId,
+            new NamedGroup(default, name, new Guid(request, 0, 0, new byte[8]), new byte[] { 7 }) { Members = Members }
+        );
+
+    private GroupId Create(string name) => Apply(Creation(name))!.Value.Id;
+
+    private GroupCreation? Apply(NameCommand command)
+    {
+        Assert.True(Registry.TryChangeNames(command.Encode(), 0, out GroupCreation? creation));
+        return creation;
+    }
+}

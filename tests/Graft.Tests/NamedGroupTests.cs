@@ -1,0 +1,236 @@
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Storage;
+
+namespace Graft.Tests;
+
+/// <summary>Tests creating and deleting groups by name in a cluster.</summary>
+public sealed class NamedGroupTests
+{
+    // The groups that each node's host has files of.
+    private readonly HashSet<(string Node, GroupId Group)> _files = [];
+    private int _requests;
+
+    private static CancellationToken Token => CancellationToken.None;
+
+    [Fact]
+    public void Concurrent_creations_of_a_name_have_one_winner() =>
+        Play(async world =>
+        {
+            GroupCreation[] results = await ContextTasks.WhenAllAsync(
+                world.Nodes.Values.Select(node => TryCreateAsync(node, "shop"))
+            );
+
+            GroupId id = Assert.Single(results, static each => each.Outcome == GroupCreationOutcome.Created).Id;
+            Assert.All(world.Nodes.Values, node => Assert.Equal(id, node.NamedGroups.Find("SHOP")?.Id));
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_node_that_missed_the_reuse_of_a_name_replaces_the_group(bool isCompacted) =>
+        Play(async world =>
+        {
+            GroupId old = await CreateAsync(world.Nodes["c"], "shop");
+            await world.StopAsync("c");
+            await DeleteAsync(world.Nodes["b"], old);
+            GroupId current = await CreateAsync(world.Nodes["b"], "shop");
+            await (isCompacted ? CompactAsync(world) : Task.CompletedTask);
+
+            GraftNode back = await world.StartAsync("c", "a");
+            await back.NamedGroups.CatchUpAsync(default, Token);
+
+            Assert.Equal(current, back.NamedGroups.Find("shop")?.Id);
+            Assert.Null(back.NamedGroups.FindGroup(old));
+            Assert.Equal("2:x"u8.ToArray(), await WriteAsync(back, current));
+            await world.World.UntilAsync(() => !_files.Contains(("c", old)), "the old files are deleted");
+        });
+
+    [Fact]
+    public void A_restart_deletes_leftover_files_only_for_a_tombstone_and_starts_no_deleted_group() =>
+        Play(async world =>
+        {
+            GroupId id = await CreateAsync(world.Nodes["c"], "shop");
+            await DeleteAsync(world.Nodes["c"], id);
+            await world.World.UntilAsync(() => _files.Count == 0, "the files are deleted");
+            await world.StopAsync("c");
+            var unknown = new GroupId(id.Value + 1);
+            _files.UnionWith([("c", id), ("c", unknown)]);
+            world.Others = static (_, group) => throw new InvalidOperationException($"{group} was started.");
+
+            GraftNode back = await world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+
+            Assert.Equal([("c", unknown)], _files);
+            Assert.False(back.Failed.IsCompleted);
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_name_is_held_until_a_missing_member_has_deleted_the_group_or_is_removed(bool isRemoved) =>
+        Play(async world =>
+        {
+            (GraftNode node, NodeId missing) = (world.Nodes["b"], world.Nodes["c"].Id);
+            GroupId id = await CreateAsync(node, "shop");
+            await world.StopAsync("c");
+
+            await node.NamedGroups.DeleteAsync(id, holdsName: true, default, Token);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+
+            Assert.Equal(GroupCreationOutcome.NameHeld, (await TryCreateAsync(node, "shop")).Outcome);
+            var removal = new MembersRequest(MembershipChange.None.Remove(missing));
+            await (isRemoved ? (Task)node.ChangeMembersAsync(removal, default, Token) : world.StartAsync("c", "a"));
+            await world.World.UntilAsync(() => node.NamedGroups.List().Count == 0, "the name is free");
+            Assert.Equal(isRemoved, _files.Contains(("c", id)));
+        });
+
+    [Fact]
+    public void A_new_node_joins_the_named_groups_unless_it_is_a_witness() =>
+        Play(async world =>
+        {
+            GroupId id = await CreateAsync(world.Nodes["a"], "shop");
+            await CompactAsync(world);
+
+            GraftNode added = await world.StartAsync("d", "a");
+            world.Configure = static (_, options) => options.JoinAs = MemberKind.Witness;
+            Exception refused = await Assert.ThrowsAnyAsync<GraftException>(() => world.StartAsync("e", "a"));
+
+            Assert.Contains("can't have a witness", refused.Message, StringComparison.Ordinal);
+            await world.World.UntilAsync(
+                () => added.NamedGroups.FindGroup(id)?.Members.IsVoter(added.Id) == true,
+                "d votes"
+            );
+        });
+
+    [Fact]
+    public void A_recovery_keeps_names_and_tombstones_and_never_repeats_a_lost_ID() =>
+        Play(async world =>
+        {
+            GroupId kept = await CreateAsync(world.Nodes["c"], "kept");
+            GroupId deleted = await CreateAsync(world.Nodes["c"], "deleted");
+            await DeleteAsync(world.Nodes["c"], deleted);
+            await world.StopAsync("c");
+            GroupId lost = await CreateAsync(world.Nodes["a"], "lost");
+            await world.StopAsync("b");
+            await world.StopAsync("a");
+
+            RecoveryPlan plan = ClusterRecovery.Plan([world.Disks["c"]]);
+            plan.Apply();
+            GraftNode node = await world.StartAsync("c");
+            GroupId again = await CreateAsync(node, "lost");
+
+            Assert.Empty(plan.UnregisteredGroups);
+            Assert.Equal((1u, 2u), (GroupNames.EpochOf(lost), GroupNames.EpochOf(again)));
+            Assert.Equal([kept, again], node.NamedGroups.List().Select(static each => each.Id));
+            Assert.Equal((true, false), (node.NamedGroups.IsDeleted(deleted), node.NamedGroups.IsDeleted(lost)));
+            Assert.Equal("2:x"u8.ToArray(), await WriteAsync(node, kept));
+        });
+
+    [Fact]
+    public void A_client_can_neither_change_names_nor_select_a_group_that_no_guard_resolves() =>
+        Play(async world =>
+        {
+            GroupId id = await CreateAsync(world.Nodes["a"], "shop");
+            var call = new WriteCall(NameCommand.Form, default, new NameCommand(NameAction.Delete, id).Encode());
+
+            await using CallConnection client = await CallConnection.OpenAsync(
+                new CallConnectionOptions { Group = id },
+                world.Network.At("client"),
+                MemoryCluster.At("a"),
+                world.World.Time,
+                Token
+            );
+            CallReply reply = await client.CallAsync(
+                CallMethod.Write,
+                GraftNode.DefaultGroup,
+                call.Encode(),
+                TimeSpan.FromSeconds(5),
+                Token
+            );
+
+            Assert.Null(client.Server.Group);
+            Assert.Equal(ReplyStatus.Rejected, reply.Status);
+        });
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public void Deleted_groups_leave_nothing_in_memory_or_on_disk() => Churn(100);
+
+    [Fact]
+    [Trait("Tier", "All")]
+    [Trait("Tier", "Long")]
+    public void Ten_thousand_deleted_groups_leave_nothing_in_memory_or_on_disk() => Churn(10_000);
+
+    private void Churn(int count) =>
+        Play(async world =>
+        {
+            GraftNode node = world.Nodes["b"];
+            for (int i = 0; i < count; i++)
+            {
+                GroupId id = await CreateAsync(node, "shop");
+                await node.Group(id).TakeSnapshotAsync();
+
+                // Let the periodic tasks see some of the groups.
+                await world.World.DelayAsync(TimeSpan.FromSeconds(i < 50 ? 2 : 0));
+                await DeleteAsync(node, id);
+            }
+
+            await CompactAsync(world);
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+
+            // Reused buffers still have the IDs of their last users.
+            Dictionary<GroupId, string> reachable = ReachableGroups.From(node);
+            Assert.True(reachable.Count is > 0 and < 20, string.Join('\n', reachable.Values.Take(20)));
+            Assert.Empty(_files);
+            Assert.InRange(node.Runtime.Registry.Size, 1, 32);
+            Assert.InRange(CountFiles(world.Disks["b"], ""), 1, 12);
+        });
+
+    private static int CountFiles(MemoryDisk disk, string path) =>
+        disk.ListFiles(path).Count
+        + disk.ListDirectories(path).Sum(name => CountFiles(disk, $"{path}/{name}".TrimStart('/')));
+
+    private void Play(Func<MemoryCluster, Task> test) =>
+        MemoryCluster.Play(async world =>
+        {
+            world.TrailingEntries = 0;
+            world.Others = (name, id) =>
+            {
+                _files.Add((name, id));
+                return new TestMachine();
+            };
+            world.ChangeSeams = (name, seams) =>
+                seams with
+                {
+                    GroupDeleted = id => _files.Remove((name, id)),
+                    ListStoredGroups = () => from file in _files where file.Node == name select file.Group,
+                };
+            await world.StartThreeAsync();
+            await test(world);
+        });
+
+    private Task<GroupCreation> TryCreateAsync(GraftNode node, string name) =>
+        node.NamedGroups.CreateAsync(name, new Guid(++_requests, 0, 0, new byte[8]), default, default, Token);
+
+    private async Task<GroupId> CreateAsync(GraftNode node, string name)
+    {
+        GroupId id = (await TryCreateAsync(node, name)).Id;
+        Assert.Equal("1:x"u8.ToArray(), await WriteAsync(node, id));
+        return id;
+    }
+
+    private static Task DeleteAsync(GraftNode node, GroupId id) =>
+        node.NamedGroups.DeleteAsync(id, holdsName: false, default, Token);
+
+    private static async Task<byte[]> WriteAsync(GraftNode node, GroupId id) =>
+        (await node.NamedGroups.FindGroup(id)!.WriteAsync("x"u8.ToArray(), default, Token)).Answer.ToArray();
+
+    private static async Task CompactAsync(MemoryCluster world)
+    {
+        foreach (GraftNode node in world.Nodes.Values)
+        {
+            await node.Group().TakeSnapshotAsync();
+        }
+    }
+}
