@@ -219,6 +219,6 @@ internal sealed class ProgramApi(
         exchange.SetHeader("X-Graft-Index", index.Value);
         exchange.Response.ContentType = "application/octet-stream";
         await TreeBundle.WriteAsync(TreeItem.List(tree, default), exchange.Response.Body, exchange.Aborted);
-        vitals.RecordDownload(exchange.Parameters.Find("confirm"));
+        vitals.RecordDownload(GraftNode.DefaultGroup, exchange.Parameters.Find("confirm"));
     }
 }

@@ -35,7 +35,7 @@ internal static partial class OpenFiles
         return (int)Math.Clamp(left / (ulong)part, 1, (ulong)max);
     }
 
-    /// <summary>Returns a limit at which connections can't take the databases' descriptors; null if it is met.</summary>
+    /// <summary>Returns the limit that reserves the databases' descriptors; null if it is met.</summary>
     internal static long? FindNeededLimit(int databases) => FindNeededLimit(databases, FindLimit());
 
     internal static long? FindNeededLimit(int databases, ulong limit) =>

@@ -7,6 +7,12 @@ internal static class ConflictStatsFilter
 {
     private const string Others = "others";
 
+    /// <summary>Returns a database's counts, naming only the tables that all of its users may read.</summary>
+    internal static TransactionCounts ForAllUsers(SqliteStateMachine machine) =>
+        machine.OpenTransactions.For(table =>
+            machine.Accounts.Accounts.Values.All(account => account.Rights.May(TableAccess.Read, table))
+        );
+
     /// <summary>Merges the conflict counts of hidden tables into one entry.</summary>
     /// <param name="counts">The node's counts.</param>
     /// <param name="isVisible">Returns whether a table's name may be disclosed.</param>

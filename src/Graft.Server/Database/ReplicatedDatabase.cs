@@ -52,10 +52,7 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database, UnconfirmedRes
     public SqlTransaction? FindTransaction(ulong id, string asker, string? user) =>
         database.FindTransaction(id, asker, user);
 
-    public TransactionCounts? SharedTransactions =>
-        database.Machine.OpenTransactions.For(table =>
-            database.Machine.Accounts.Accounts.Values.All(account => account.Rights.May(TableAccess.Read, table))
-        );
+    public TransactionCounts? SharedTransactions => ConflictStatsFilter.ForAllUsers(database.Machine);
 
     public ValueTask<SqlRead> QueryAsync(
         SqlQuery query,

@@ -24,7 +24,7 @@ internal static class ActivityHealth
             HasActivity = running.Any(static each => each.Age >= AgeMin || each.Kind == SqlActivityKind.Transaction),
         };
 
-    internal static void AddTo(Meter meter, ActivityMonitor monitor)
+    internal static void AddTo(Meter meter, DatabaseSeries series)
     {
         Gauge(
             "graft.activity.running",
@@ -47,31 +47,25 @@ internal static class ActivityHealth
         );
         meter.CreateObservableCounter(
             "graft.activity.canceled",
-            () => monitor.Canceled,
+            series.Of(static machine => machine.Activity.Canceled),
             "{request}",
             "Writes, queries and transactions that were canceled by ID."
         );
         meter.CreateObservableCounter(
             "graft.activity.timeouts",
-            () => monitor.TimedOut,
+            series.Of(static machine => machine.Activity.TimedOut),
             "{request}",
             "Writes and transactions that were stopped at their time limit."
         );
 
         void Gauge(string name, string unit, string description, Func<SqlActivity[], double> value) =>
-            meter.CreateObservableGauge(
-                name,
-                () =>
+            meter.CreateObservableGauge(name, series.By("graft.kind", machine =>
                 {
-                    SqlActivity[] running = monitor.List(includesSql: false);
+                    SqlActivity[] running = machine.Activity.List(includesSql: false);
                     return Enum.GetValues<SqlActivityKind>()
-                        .Select(kind => new Measurement<double>(
-                            value(Array.FindAll(running, each => each.Kind == kind)),
-                            new KeyValuePair<string, object?>("graft.kind", NameOf(kind))
-                        ));
-                },
-                unit,
-                description
-            );
+                        .Select(kind =>
+                            KeyValuePair.Create(NameOf(kind), value(Array.FindAll(running, each => each.Kind == kind)))
+                        );
+                }), unit, description);
     }
 }

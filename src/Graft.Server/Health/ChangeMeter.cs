@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using Graft.Sqlite;
 
 namespace Graft.Server;
 
@@ -10,12 +9,12 @@ internal sealed class ChangeMeter : IDisposable
 
     private readonly Meter _meter;
 
-    internal ChangeMeter(GraftNode node, SqliteStateMachine machine, WebhookClient client, Func<int> streams)
+    internal ChangeMeter(GraftNode node, DatabaseSeries series, WebhookClient client, Func<int> streams)
     {
         _meter = new Meter(new MeterOptions(MeterName) { Tags = [new("graft.node", node.Id.ToString())] });
         _meter.CreateObservableGauge(
             "graft.changes.size",
-            () => machine.ChangeStatistics?.Bytes ?? 0,
+            series.Of(static machine => machine.ChangeStatistics?.Bytes ?? 0),
             "By",
             "The size of the retained row changes."
         );
@@ -26,21 +25,23 @@ internal sealed class ChangeMeter : IDisposable
         );
         _meter.CreateObservableGauge(
             "graft.webhooks.stuck",
-            () =>
+            series.Of(machine =>
                 WebhookStatus
                     .OfAll(machine, node.Cluster, TimeProvider.System.GetUtcNow())
-                    .Count(static each => each.IsStuck),
+                    .Count(static each => each.IsStuck)
+            ),
             description: "Webhooks that have stopped, have lost changes, are lagging, or have been failing "
                 + "for five minutes."
         );
         _meter.CreateObservableGauge(
             "graft.webhooks.lag",
-            () =>
+            series.Of(machine =>
                 WebhookStatus
                     .OfAll(machine, node.Cluster, TimeProvider.System.GetUtcNow())
                     .Select(static each => each.Lag.TotalSeconds)
                     .DefaultIfEmpty()
-                    .Max(),
+                    .Max()
+            ),
             "s",
             "The age of the oldest transaction that a webhook is sending."
         );

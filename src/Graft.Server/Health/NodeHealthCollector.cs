@@ -134,7 +134,7 @@ internal sealed class NodeHealthCollector : IDisposable
     /// </summary>
     internal bool ConsumeChange() => Interlocked.Exchange(ref _hasChanged, false);
 
-    /// <summary>Reports on the node and the default database, and names the other databases that have problems.</summary>
+    /// <summary>Reports on the node and the default database, and names other databases with problems.</summary>
     internal async ValueTask<NodeVitals> ReadAsync()
     {
         GroupStatus status = await _cluster.Group.StatusAsync();
@@ -160,7 +160,7 @@ internal sealed class NodeHealthCollector : IDisposable
 
         HostedDatabase database = _cluster.Databases?.Find(group)
             ?? throw new RejectedException(RejectReason.NoSuchGroup, $"This node doesn't host the database {group}.");
-        TransactionCounts? transactions = SharedTransactionsOf(database);
+        TransactionCounts? transactions = ConflictStatsFilter.ForAllUsers(database.Machine);
         NodeVitals vitals = Describe(await database.Group.StatusAsync(), database.Machine, transactions) with
         {
             BackupAt = _named.BackupsOf(database).At,

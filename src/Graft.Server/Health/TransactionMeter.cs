@@ -13,7 +13,7 @@ internal sealed class TransactionMeter : IDisposable
 
     private readonly Meter _meter;
 
-    internal TransactionMeter(NodeId node, ISqlDatabase database)
+    internal TransactionMeter(NodeId node, DatabaseSeries series)
     {
         _meter = new Meter(new MeterOptions(MeterName) { Tags = [new("graft.node", node.ToString())] });
         Gauge(
@@ -31,75 +31,78 @@ internal sealed class TransactionMeter : IDisposable
             "Bytes of the database that are retained for open transactions.",
             static counts => counts.SavedBytes
         );
-        Counter("graft.transactions.committed", "Transactions that were committed.", static counts =>
-            [new Measurement<long>(counts.Committed)]
+        Counter(
+            "graft.transactions.committed",
+            "Transactions that were committed.",
+            series.Of(static machine => machine.OpenTransactions.Committed)
         );
-        Counter("graft.transactions.expired", "Transactions that timed out and were rolled back.", static counts =>
-            [new Measurement<long>(counts.Expired)]
+        Counter(
+            "graft.transactions.expired",
+            "Transactions that timed out and were rolled back.",
+            series.Of(static machine => machine.OpenTransactions.Expired)
         );
-        Counter("graft.transactions.conflicts", "Transactions that failed with a conflict, by table.", static counts =>
-            counts.ConflictsByTable.Select(static table => new Measurement<long>(
-                table.Value,
-                new KeyValuePair<string, object?>("graft.table", table.Key)
-            ))
+
+        // The users of the default database can read the metrics, and must not learn the tables of another.
+        Counter(
+            "graft.transactions.conflicts",
+            "Transactions that failed with a conflict, by table.",
+            series.By<long>("graft.table", static machine =>
+                (
+                    machine.IsNamed
+                        ? machine.OpenTransactions.For(static _ => false)
+                        : ConflictStatsFilter.ForAllUsers(machine)
+                ).ConflictsByTable
+            )
         );
-        if (database.Machine is { } machine)
-        {
-            ActivityHealth.AddTo(_meter, machine.Activity);
-            AddWriteLock(() => machine.Transactions.WriteLock?.Status ?? default);
-        }
+        ActivityHealth.AddTo(_meter, series);
+        AddWriteLock(series);
 
         void Gauge(string name, string unit, string description, Func<TransactionCounts, double> value) =>
-            _meter.CreateObservableGauge<double>(
+            _meter.CreateObservableGauge(
                 name,
-                () =>
-                    database.SharedTransactions is { } counts
-                        ? [new Measurement<double>(value(counts))]
-                        : Array.Empty<Measurement<double>>(),
+                series.Of(machine => value(machine.OpenTransactions)),
                 unit,
                 description
             );
 
-        void Counter(string name, string description, Func<TransactionCounts, IEnumerable<Measurement<long>>> values) =>
-            _meter.CreateObservableCounter<long>(
-                name,
-                () => database.SharedTransactions is { } counts ? values(counts) : [],
-                "{transaction}",
-                description
-            );
+        void Counter(string name, string description, Func<IEnumerable<Measurement<long>>> values) =>
+            _meter.CreateObservableCounter(name, values, "{transaction}", description);
     }
 
     public void Dispose() => _meter.Dispose();
 
-    private void AddWriteLock(Func<WriteLockStatus> status)
+    private static WriteLockStatus LockOf(SqliteStateMachine machine) =>
+        machine.Transactions.WriteLock?.Status ?? default;
+
+    private void AddWriteLock(DatabaseSeries series)
     {
         _meter.CreateObservableGauge(
             "graft.write_lock.held",
-            () => status().HeldFor.TotalSeconds,
+            series.Of(static machine => LockOf(machine).HeldFor.TotalSeconds),
             "s",
             "Time since the current holder got the write lock; 0 if it is free."
         );
         _meter.CreateObservableGauge(
             "graft.write_lock.waiters",
-            () => (long)status().Waiters,
+            series.Of(static machine => (long)LockOf(machine).Waiters),
             "{transaction}",
             "Transactions on all nodes that wait for the write lock."
         );
         _meter.CreateObservableGauge(
             "graft.write_lock.waiting_writes",
-            () => (long)status().HeldWrites,
+            series.Of(static machine => (long)LockOf(machine).HeldWrites),
             "{request}",
             "Ordinary writes that wait for the write lock's holder."
         );
         _meter.CreateObservableCounter(
             "graft.write_lock.grants",
-            () => status().Grants,
+            series.Of(static machine => LockOf(machine).Grants),
             "{transaction}",
             "Times that this node has granted the write lock as the leader."
         );
         _meter.CreateObservableCounter(
             "graft.write_lock.yields",
-            () => status().Yields,
+            series.Of(static machine => LockOf(machine).Yields),
             "{transaction}",
             "Idle transactions that lost the write lock because they kept other writers waiting too long."
         );

@@ -9,7 +9,7 @@ internal sealed class CallService(
     NodeRuntime runtime,
     LeaderRequests leaderRequests,
     INodeGuard? guard,
-    Func<ValueTask<NodeVitals>> vitals,
+    Func<GroupId, ValueTask<NodeVitals>> vitals,
     Action<ReadOnlyMemory<byte>>? onNotification
 )
 {
@@ -35,6 +35,13 @@ internal sealed class CallService(
 
     /// <summary>Serves <see cref="CallMethod.MemberVitals"/>.</summary>
     internal required Func<GroupActor, CallRequest, CancellationToken, Task<byte[]>> RelayVitals { private get; init; }
+
+    /// <summary>Changes the members of all groups.</summary>
+    internal required Func<MembersRequest, TimeSpan, CancellationToken, Task<MembersChanged>> ChangeAllGroups
+    {
+        private get;
+        init;
+    }
 
     /// <summary>Serves <see cref="CallMethod.Profile"/>.</summary>
     internal required Func<GroupActor, MemberProfile> Profile { private get; init; }
@@ -101,6 +108,9 @@ internal sealed class CallService(
                 CallMethod.Write => await WriteAsync(group, request, clientGuard, cancellation),
                 CallMethod.Read => await ReadAsync(group, request, clientGuard, cancellation),
                 CallMethod.Describe => await DescribeAsync(group, request),
+                CallMethod.ChangeMembers when FindClusterChange(request) is { } all => Done(
+                    await ChangeAllGroups(all, request.Remaining, cancellation)
+                ),
                 CallMethod.ChangeMembers or CallMethod.PlanMembers or CallMethod.ListMembers => Done(
                     WriteReply.Encode(
                         await leaderRequests.RequestAsync(
@@ -121,7 +131,7 @@ internal sealed class CallService(
                 CallMethod.Ready => await CheckReadyAsync(group),
                 CallMethod.ListGroups => await ListGroupsAsync(group, request, cancellation),
                 CallMethod.ListKnownGroups => await ListKnownGroupsAsync(group, request, cancellation),
-                CallMethod.Vitals => Done((await vitals()).Encode()) with { ChangedNothing = true },
+                CallMethod.Vitals => Done((await vitals(group.Id)).Encode()) with { ChangedNothing = true },
                 CallMethod.MemberVitals => Done(await RelayVitals(group, request, cancellation)) with
                 {
                     ChangedNothing = true,
@@ -138,7 +148,7 @@ internal sealed class CallService(
                 CallMethod.ClaimLeadership => await YieldLeadershipAsync(group, request),
                 CallMethod.Activity
                     when request.Caller.Node is not null && runtime.Callbacks.ServeActivity is { } serve => Done(
-                    serve(request.Body)
+                    serve(group.Id, request.Body)
                 ),
                 CallMethod.Databases when runtime.Callbacks.ServeDatabases is { } change => Done(
                     WriteReply.Encode(await change(request, cancellation))
@@ -206,7 +216,9 @@ internal sealed class CallService(
             CallMethod.ProbeBackup => Backups is null
                 ? Failure(ReplyStatus.Rejected, RejectReason.Malformed, "This node serves its backups over HTTP.")
                 : Done(Encoding.UTF8.GetBytes(Backups.RestoredFrom)),
-            CallMethod.ListKnownGroups when ManagesGroups => Done(GroupList.Encode([GroupRegistry.First])) with
+            CallMethod.ListKnownGroups when ManagesGroups && !runtime.HostsNamedGroups => Done(
+                GroupList.Encode([GroupRegistry.First])
+            ) with
             {
                 ChangedNothing = true,
             },
@@ -215,6 +227,27 @@ internal sealed class CallService(
             ),
             _ => null,
         };
+
+    // Named groups are stored on all members, so a client's change of the default group applies to them too.
+    private MembersRequest? FindClusterChange(CallRequest request) =>
+        request.Caller.Node is null
+        && request.Group == GroupRegistry.First
+        && runtime.HostsNamedGroups
+        && MembersRequest.TryRead(request.Body.Span) is { AllGroups: false } change
+            ? change
+            : null;
+
+    private static CallReply Done(MembersChanged changed)
+    {
+        byte[] notified = new byte[changed.Told.Length * sizeof(ulong)];
+        var writer = new WireWriter(notified);
+        foreach (NodeId node in changed.Told)
+        {
+            writer.Write(node.Value);
+        }
+
+        return Done(WriteReply.Encode(new WriteResult(changed.Index, notified)));
+    }
 
     private CallReply DescribeMissing(CallRequest request)
     {

@@ -532,11 +532,12 @@ public sealed partial class GraftNode : IAsyncDisposable
         _removals.Recall();
         GroupActor[] unconfirmed = _runtime.HoldRestoredGroups();
         await _network.StartAsync(
-            new CallService(_runtime, _leaderRequests, _network.Guard, _reports.Vitals, _reports.OnNotification)
+            new CallService(_runtime, _leaderRequests, _network.Guard, _reports.DescribeAsync, _reports.OnNotification)
             {
                 Profile = _priorities.ProfileOf,
                 YieldLeadership = _priorities.YieldAsync,
                 RelayVitals = _reports.RelayAsync,
+                ChangeAllGroups = Members.ChangeAsync,
                 Router = _router,
                 ManagesGroups = _managesGroups,
                 Backups = _options.HasDatabaseBackup

@@ -62,7 +62,7 @@ public sealed record NodeSeams
 
     /// <summary>
     /// Whether the host maintains the members of its other groups and reports their health itself, so that
-    /// <see cref="CallMethod.ListKnownGroups"/> lists only the default group.
+    /// <see cref="CallMethod.ListKnownGroups"/> lists only the default group. Ignored while named groups exist.
     /// </summary>
     internal bool ManagesGroups { get; init; }
 

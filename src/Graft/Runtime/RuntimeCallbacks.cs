@@ -20,7 +20,10 @@ internal sealed class RuntimeCallbacks
     internal Action<Removal>? Removed { get; set; }
 
     /// <summary>Serves <see cref="Network.CallMethod.Activity"/>; null unless the node is a server.</summary>
-    internal Func<ReadOnlyMemory<byte>, byte[]>? ServeActivity { get; set; }
+    internal Func<GroupId, ReadOnlyMemory<byte>, byte[]>? ServeActivity { get; set; }
+
+    /// <summary>Produces the health report on a named group; null unless the node is a server.</summary>
+    internal Func<GroupId, ValueTask<Network.NodeVitals>>? DescribeNamedGroup { get; set; }
 
     /// <summary>Serves <see cref="Network.CallMethod.Databases"/>; null unless the node is a server.</summary>
     internal Func<Network.CallRequest, CancellationToken, Task<WriteResult>>? ServeDatabases { get; set; }
