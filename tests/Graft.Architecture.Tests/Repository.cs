@@ -384,7 +384,8 @@ internal static class Repository
             "Replicas",
             "StatementReplication",
             "EffectsReplication",
-            ".","Databases",
+            ".",
+            "Databases",
         ],
     };
 

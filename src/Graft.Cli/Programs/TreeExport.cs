@@ -35,8 +35,11 @@ internal sealed record TreeExport(LocalDatabase File, string? Name, TreeTotals? 
         bool isSingle = tree.List(default) is [{ Entry.Kind: TreeEntryKind.Database }] && selection.Root is null;
         if (selection.Database is not null || isSingle)
         {
-            string name = ProgramDatabaseNames.Find(ProgramData.ListDatabases(tree), selection.Database, out string error)
-                ?? throw Refused($"at this restore point, {error}");
+            string name = ProgramDatabaseNames.Find(
+                ProgramData.ListDatabases(tree),
+                selection.Database,
+                out string error
+            ) ?? throw Refused($"at this restore point, {error}");
             string partial = scratch.PathOf("restored.db");
             LocalDatabase database = WriteDatabase(run, tree, TreePath.Of(name), partial, cancellationToken);
             SqliteFiles.Place(partial, path, replaces: false);

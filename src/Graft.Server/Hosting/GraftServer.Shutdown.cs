@@ -31,11 +31,11 @@ public sealed partial class GraftServer
         await AttemptAsync(async () => await (_api?.DisposeAsync() ?? ValueTask.CompletedTask));
         await AttemptAsync(() => _export?.BeginEndAsync() ?? Task.CompletedTask);
         await AttemptAsync(async () => await (_archive?.DisposeAsync() ?? ValueTask.CompletedTask));
-await AttemptAsync(async () => await (Databases?.DisposeAsync() ?? ValueTask.CompletedTask));
-foreach (Sqlite.SqliteStateMachine machine in Databases?.Machines ?? [])
-{
-machine.Remote.Drain.Timeout = deadline.LimitTransactions(_options.DrainTimeout);
-}
+        await AttemptAsync(async () => await (Databases?.DisposeAsync() ?? ValueTask.CompletedTask));
+        foreach (Sqlite.SqliteStateMachine machine in Databases?.Machines ?? [])
+        {
+            machine.Remote.Drain.Timeout = deadline.LimitTransactions(_options.DrainTimeout);
+        }
 
         await AttemptAsync(async () => await (_node?.DisposeAsync() ?? ValueTask.CompletedTask));
         _timeline.Close();

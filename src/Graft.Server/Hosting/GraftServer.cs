@@ -47,7 +47,6 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     // Set while the node has no cluster yet, in which case there are no accounts to wait for.
     private volatile bool _hasNoCluster;
-    private SqliteDatabase? _database;
     private readonly CancellationTokenSource _ended = new();
     private Task? _stopping;
     private Task _reauthorizing = Task.CompletedTask;
@@ -80,7 +79,7 @@ public sealed partial class GraftServer : IAsyncDisposable
     /// <summary>The replicated database, for direct access without HTTP.</summary>
     /// <exception cref="InvalidOperationException">The server was started with a different state machine.</exception>
     public SqliteDatabase Database =>
-        _database
+        Databases?.Find(GraftNode.DefaultGroup)?.Database
         ?? throw new InvalidOperationException(
             "This server has no database because it was started with ServerOptions.StateMachine."
         );
@@ -102,6 +101,9 @@ public sealed partial class GraftServer : IAsyncDisposable
     /// different cluster than the data directory. This node stays in the cluster recorded in the data directory.
     /// </summary>
     public Task<string> OtherCluster { get; private set; } = new TaskCompletionSource<string>().Task;
+
+    /// <inheritdoc cref="ServerDependencies.Databases"/>
+    internal DatabaseHost? Databases { get; private set; }
 
     /// <summary>The HTTP routes.</summary>
     internal IReadOnlyList<Route> Routes => _api?.Routes ?? [];
@@ -149,19 +151,22 @@ public sealed partial class GraftServer : IAsyncDisposable
             );
         }
 
-        var machine = new SqliteStateMachine(options.SqliteOptions() with { TracksRebuild = true, Time = parts.Time });
+        var databases = new DatabaseHost(options.SqliteOptions() with { TracksRebuild = true, Time = parts.Time });
+        databases.Lifecycle.RunsApplication = parts.Application is not null;
+        SqliteStateMachine machine = databases.Default;
         machine.Remote.Drain.Timeout = options.DrainTimeout;
         var accounts = new AccountMonitor(machine, parts.Time ?? TimeProvider.System);
         ApplicationRouter? router = parts.Application is { } application ? new(application) : null;
-        SqliteDatabase? database = null;
         var seams = new ServerDependencies
         {
             Disk = options.Disk,
             Machine = () => machine,
+            Databases = databases,
             Database = group =>
             {
                 accounts.Attach(group);
-                var own = new ReplicatedDatabase(database = new SqliteDatabase(group, machine));
+                SqliteDatabase database = databases.Find(group.Id)!.Database;
+                var own = new ReplicatedDatabase(database);
                 router?.Attach(database);
                 return router is null ? own : new RoutedDatabase(own, router);
             },
@@ -189,7 +194,6 @@ public sealed partial class GraftServer : IAsyncDisposable
             throw;
         }
 
-        server._database = database;
         try
         {
             await server.AgreeAsync(cancellation);
@@ -266,7 +270,7 @@ public sealed partial class GraftServer : IAsyncDisposable
 
     private async Task RunAsync(ServerDependencies seams, SharedPort port, CancellationToken cancellation)
     {
-        _time = seams.Time;
+        (_time, Databases) = (seams.Time, seams.Databases);
         await _web.StartAsync(cancellation);
         var listens = new NodeAddress(_options.Listen.Host, new Uri(_web.Urls.First()).Port);
         Address = _options.Advertised ?? listens;
@@ -333,6 +337,8 @@ public sealed partial class GraftServer : IAsyncDisposable
                 Volatile.Read(ref _api)?.Vitals.OnNotification(message.Span);
             },
             ManagesGroups = true,
+            GroupDeleted = id => Databases?.OnDeleted(id),
+            ListStoredGroups = () => Databases?.ListStored() ?? [],
             NeedsAbove = _archive is { } archive ? archive.NeedsAbove : null,
         };
         bool isUnjoined = !_options.WaitsForCluster && !node.Found && new FirstStart(nodeSeams.Disk).IsNew;
@@ -355,6 +361,7 @@ public sealed partial class GraftServer : IAsyncDisposable
 
         first?.End();
         seams.SetMixedCluster(_bootstrap?.MixedCluster);
+        Databases?.Attach(_node);
         _archive?.Begin(_node);
 
         // By now this process has exclusive use of the directory.
@@ -407,7 +414,10 @@ public sealed partial class GraftServer : IAsyncDisposable
             GraftNode.StartAsync(
                 node,
                 nodeSeams,
-                group => group == GraftNode.DefaultGroup ? seams.Machine() : seams.Parts.Machines(group),
+                group =>
+                    group == GraftNode.DefaultGroup
+                        ? seams.Machine()
+                        : Databases?.CreateMachine(group) ?? seams.Parts.Machines(group),
                 cancellation
             );
     }

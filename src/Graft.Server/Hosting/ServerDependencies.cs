@@ -9,6 +9,9 @@ internal sealed record ServerDependencies
     /// <summary>The storage for the node's log and snapshots. If null, the data directory is used.</summary>
     internal IDisk? Disk { get; init; }
 
+    /// <summary>The node's SQL databases. Null if the server runs another state machine.</summary>
+    internal DatabaseHost? Databases { get; init; }
+
     /// <summary>Creates the state machine.</summary>
     internal required Func<IStateMachine> Machine { get; init; }
 

@@ -75,8 +75,7 @@ internal sealed class DatabaseFinisher(DatabaseHost host) : IAsyncDisposable
                 await new DatabaseSteps(host, database.Id, attempts).OpenAsync();
             }
         }
-        catch (Exception failure)
-            when (failure is GraftException or DatabaseException or OperationCanceledException)
+        catch (Exception failure) when (failure is GraftException or DatabaseException or OperationCanceledException)
         {
             // The list of databases shows the phase, and the health report shows the cause.
             await Time.PauseAsync(RetryPause, database.Closed);

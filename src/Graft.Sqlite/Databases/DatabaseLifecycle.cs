@@ -126,8 +126,11 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
     {
         if (RunsApplication)
         {
-            throw new DatabaseException(DatabaseError.Unsupported, "Databases can't be created under graft run, where the application creates its own files. Use a "
- + "cluster of graft start.");
+            throw new DatabaseException(
+                DatabaseError.Unsupported,
+                "Databases can't be created under graft run, where the application creates its own files. Use a "
+                    + "cluster of graft start."
+            );
         }
 
         await host.CatchUpAsync(attempts.Left, attempts.Cancellation);
@@ -275,7 +278,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
 
     private DatabaseInfo Describe(GroupId id)
     {
-NamedGroup? named = Registry.Find(id);
+        NamedGroup? named = Registry.Find(id);
         if (host.Find(id) is not { Machine: var machine } database)
         {
             return new DatabaseInfo("", id, named is null ? DatabasePhase.Dropping : DatabasePhase.Creating, 0, 0, 0);

@@ -67,7 +67,12 @@ internal sealed class DatabaseSteps(DatabaseHost host, GroupId id, Attempts atte
         });
 
     private HostedDatabase? Find() =>
-        host.Find(id) ?? (host.Node.NamedGroups.IsDeleted(id) ? null : throw new RejectedException(RejectReason.NoLeader, "The database hasn't started on this node yet."));
+        host.Find(id)
+        ?? (
+            host.Node.NamedGroups.IsDeleted(id)
+                ? null
+                : throw new RejectedException(RejectReason.NoLeader, "The database hasn't started on this node yet.")
+        );
 
     // Every member has the default database's engine, whereas this node's own may be newer.
     private async Task AgreeAsync(HostedDatabase database)
