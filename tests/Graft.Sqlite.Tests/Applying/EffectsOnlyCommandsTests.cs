@@ -11,6 +11,7 @@ public sealed class EffectsOnlyCommandsTests
             SqlCommandKind.ChangeRetention,
             SqlCommandKind.Webhooks,
             SqlCommandKind.Setting,
+            SqlCommandKind.Database,
         ];
         byte[] truncated = [0xFF];
 

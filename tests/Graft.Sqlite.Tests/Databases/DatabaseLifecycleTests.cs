@@ -1,0 +1,222 @@
+using Graft.Consensus;
+using static Graft.Sqlite.Tests.HostCluster;
+
+namespace Graft.Sqlite.Tests;
+
+[Trait(TestReplication.Trait, TestReplication.Effects)]
+public sealed class DatabaseLifecycleTests
+{
+    [Fact]
+    public void A_name_is_created_once_and_its_successor_is_empty() =>
+        Play(static async cluster =>
+        {
+            await cluster.StartAsync("a");
+            var request = Guid.NewGuid();
+            SqliteDatabase first = await cluster.CreateAsync("Shop", request: request);
+            Assert.Null(await WriteAsync(first, "CREATE TABLE t(a)"));
+
+            Assert.Same(first, await cluster.CreateAsync("shop", request: request));
+            await FailsAsync(DatabaseError.Exists, () => cluster.CreateAsync("SHOP"));
+            await FailsAsync(DatabaseError.Exists, () => cluster.CreateAsync("main"));
+            await FailsAsync(DatabaseError.InvalidName, () => cluster.CreateAsync("V2"));
+            await FailsAsync(DatabaseError.InvalidName, () => cluster.CreateAsync("a/b"));
+            await FailsAsync(DatabaseError.InvalidName, () => cluster.DropAsync("default"));
+            await cluster.DropAsync("shop");
+            await FailsAsync(DatabaseError.NotFound, () => cluster.DropAsync("shop"));
+            Assert.Equal(
+                "0",
+                await ReadAsync(await cluster.CreateAsync("shop"), "SELECT count(*) FROM sqlite_master WHERE name='t'")
+            );
+        });
+
+    [Fact]
+    public void A_database_gets_the_engine_and_time_zone_of_the_default_one_but_always_replicates_effects() =>
+        Play(static async cluster =>
+        {
+            cluster.Options = static options =>
+                options with
+                {
+                    ForeignKeys = false,
+                    TimeZone = SqlTimeZone.Find("Asia/Tokyo"),
+                    Replication = ReplicationMode.Statements,
+                };
+            await cluster.StartAsync("a");
+            await WriteAsync(cluster["a"].All[0].Database, "CREATE TABLE t(a)");
+            await cluster.StopAsync("a");
+            cluster.Options = static options => options;
+            await cluster.StartAsync("a");
+
+            SqliteStateMachine machine = (await cluster.CreateAsync("shop")).Machine;
+            await cluster.WaitAsync(seconds: 5);
+
+            Assert.Equal(
+                (false, "Asia/Tokyo", ReplicationMode.Effects),
+                (machine.EnforcesForeignKeys, machine.TimeZone?.Name, machine.Replication)
+            );
+        });
+
+    [Theory]
+    [InlineData("upgrade")]
+    [InlineData("graft run")]
+    [InlineData("witness")]
+    public void Creation_is_refused_where_it_is_unsupported(string reason) =>
+        Play(async cluster =>
+        {
+            cluster.Options = options => reason == "upgrade" ? options with { Rules = RuleSets.Fifth } : options;
+            await cluster.StartAsync("a");
+            cluster["a"].Lifecycle.RunsApplication = reason == "graft run";
+            if (reason == "witness")
+            {
+                await cluster.StartAsync("b");
+                cluster.World.Configure += static (_, options) => options.JoinAs = MemberKind.Witness;
+                await cluster.StartAsync("c");
+            }
+
+            string message = await FailsAsync(DatabaseError.Unsupported, () => cluster.CreateAsync("shop"));
+
+            Assert.Contains(reason, message, StringComparison.Ordinal);
+            Assert.Equal("", cluster.List());
+        });
+
+    [Fact]
+    public void The_leader_opens_a_database_that_was_only_registered_while_clients_wait() =>
+        Play(static async cluster =>
+        {
+            await cluster.StartAsync("a");
+            await cluster["a"].All[0].Database.AgreeAsync(default, CancellationToken.None);
+            await cluster["a"]
+                .Node.NamedGroups.CreateAsync(
+                    "shop",
+                    Guid.NewGuid(),
+                    DatabaseSteps.EncodeSettings(1 << 20),
+                    default,
+                    CancellationToken.None
+                );
+            Assert.Equal("shop Creating", cluster.List());
+
+            HostedDatabase? shop = await cluster.ResolveAsync("a", "shop");
+
+            Assert.Equal(new DatabaseState("shop", IsRetired: false, 1 << 20), shop?.Machine.State);
+        });
+
+    [Fact]
+    public void A_drop_breaks_the_write_lock_and_refuses_all_work_while_it_waits_for_the_archive() =>
+        Play(static async cluster =>
+        {
+            await cluster.StartAsync("a", "b");
+            await WriteAsync(await cluster.CreateAsync("shop"), "CREATE TABLE t(a)");
+            SqliteDatabase shop = (await cluster.ResolveAsync("b", "shop"))!.Database;
+            await using SqlTransaction holder = await shop.BeginAsync(
+                new SqlTransactionOptions { TakesWriteLock = true },
+                default,
+                CancellationToken.None
+            );
+            await holder.ExecuteAsync(TestDatabase.Request("INSERT INTO t VALUES(1)"), CancellationToken.None);
+            cluster["a"].Lifecycle.Seal = static (_, _) => throw new IOException("The bucket is down.");
+
+            string message = await FailsAsync(DatabaseError.Unfinished, () => cluster.DropAsync("shop"));
+
+            Assert.EndsWith("The bucket is down.", message, StringComparison.Ordinal);
+            RejectReason[] reasons =
+            [
+                (await Assert.ThrowsAsync<RejectedException>(() => WriteAsync(shop, "DELETE FROM t"))).Reason,
+                (await Assert.ThrowsAsync<ReadFailedException>(() => ReadAsync(shop, "SELECT 1"))).Reason,
+                (
+                    await Assert.ThrowsAsync<ReadFailedException>(() =>
+                        shop.BeginAsync(null, default, CancellationToken.None).AsTask()
+                    )
+                ).Reason,
+            ];
+            Assert.All(reasons, static reason => Assert.Equal(RejectReason.NoSuchGroup, reason));
+            Assert.Null(await cluster.ResolveAsync("b", "shop"));
+            Assert.Empty(shop.Machine.Activity.List(includesSql: false));
+            Assert.True(shop.Machine.Retired.IsCancellationRequested);
+            Task<SqliteDatabase> successor = cluster.CreateAsync("shop");
+            await cluster.WaitAsync(seconds: 10);
+            Assert.Equal("shop Dropping", cluster.List());
+            cluster["a"].Lifecycle.Seal = null;
+            Assert.NotEqual(shop.Group.Id, (await successor).Group.Id);
+        });
+
+    [Fact]
+    public void A_forced_drop_skips_an_archive_that_hangs() =>
+        Play(static async cluster =>
+        {
+            await cluster.StartAsync("a");
+            await cluster.CreateAsync("shop");
+            cluster["a"].Lifecycle.Seal = static (_, token) => new TaskCompletionSource().Task.WaitAsync(token);
+
+            await cluster.DropAsync("shop", force: true);
+
+            Assert.Equal("", cluster.List());
+        });
+
+    [Fact]
+    public void A_forced_drop_of_a_database_without_a_quorum_holds_the_name_for_a_member_that_is_down() =>
+        Play(static async cluster =>
+        {
+            await cluster.StartAsync("a", "b", "c");
+            GroupId id = (await cluster.CreateAsync("shop")).Group.Id;
+            await cluster.ResolveAsync("b", "shop");
+            await cluster.ResolveAsync("c", "shop");
+            await cluster.StopAsync("c");
+            cluster["b"].Node.Runtime.Find(id)!.Abandon("The test stopped this replica.");
+            await FailsAsync(DatabaseError.Unfinished, () => cluster.DropAsync("shop"));
+
+            await cluster.DropAsync("shop", force: true);
+
+            await FailsAsync(DatabaseError.Unfinished, () => cluster.CreateAsync("shop"));
+            Assert.True(Directory.Exists(cluster.DirectoryOf("c", id)));
+            await cluster.StartAsync("c");
+            await cluster.CreateAsync("shop");
+            Assert.False(Directory.Exists(cluster.DirectoryOf("c", id)));
+        });
+
+    [Fact]
+    public void A_start_deletes_only_the_files_of_dropped_databases() =>
+        Play(static async cluster =>
+        {
+            await cluster.StartAsync("a");
+            GroupId id = (await cluster.CreateAsync("shop")).Group.Id;
+            await cluster.DropAsync("shop");
+            await cluster["a"].Node.Group().TakeSnapshotAsync();
+            await cluster.StopAsync("a");
+            string[] directories =
+            [
+                cluster.DirectoryOf("a", id) + ".dropped",
+                cluster.DirectoryOf("a", new GroupId(id.Value + 1)),
+            ];
+            Array.ForEach(directories, static each => Directory.CreateDirectory(each));
+
+            await cluster.StartAsync("a");
+            await cluster.WaitAsync(seconds: 2);
+
+            Assert.Equal([false, true], directories.Select(Directory.Exists));
+        });
+
+    [Fact]
+    public void The_default_database_cannot_be_retired_and_a_named_one_has_no_administrators() =>
+        Play(static async cluster =>
+        {
+            await cluster.StartAsync("a");
+            SqliteDatabase shop = await cluster.CreateAsync("shop");
+            byte[] retire = new DatabaseChange(DatabaseChangeKind.Retire).Encode();
+            byte[] add = SqlWire.Encode(
+                new AccountChange.Put(0, "root", AccountRights.None with { IsAdministrator = true }, null)
+            );
+
+            await Assert.ThrowsAsync<RejectedException>(async () =>
+                await cluster["a"].Node.Group().WriteAsync(retire, default, CancellationToken.None)
+            );
+            WriteResult added = await shop.Group.WriteAsync(add, default, CancellationToken.None);
+
+            Assert.Equal(DatabaseErrors.NoAdministrators, SqlWire.DecodeAnswer(added.Answer).Refusal?.Message);
+        });
+
+    private static async Task<string> FailsAsync(DatabaseError expected, Func<Task> call)
+    {
+        DatabaseException failure = await Assert.ThrowsAsync<DatabaseException>(call);
+        Assert.Equal(expected, failure.Error);
+        return failure.Message;
+    }
+}
