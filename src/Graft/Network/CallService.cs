@@ -108,7 +108,7 @@ internal sealed class CallService(
                 CallMethod.Write => await WriteAsync(group, request, clientGuard, cancellation),
                 CallMethod.Read => await ReadAsync(group, request, clientGuard, cancellation),
                 CallMethod.Describe => await DescribeAsync(group, request),
-                CallMethod.ChangeMembers when FindClusterChange(request) is { } all => Done(
+                CallMethod.ChangeMembers when FindClusterChange(request) is { } all => Changed(
                     await ChangeAllGroups(all, request.Remaining, cancellation)
                 ),
                 CallMethod.ChangeMembers or CallMethod.PlanMembers or CallMethod.ListMembers => Done(
@@ -237,7 +237,7 @@ internal sealed class CallService(
             ? change
             : null;
 
-    private static CallReply Done(MembersChanged changed)
+    private static CallReply Changed(MembersChanged changed)
     {
         byte[] notified = new byte[changed.Told.Length * sizeof(ulong)];
         var writer = new WireWriter(notified);

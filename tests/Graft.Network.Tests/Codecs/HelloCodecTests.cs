@@ -19,6 +19,26 @@ public sealed class HelloCodecTests
         }
     }
 
+    [Theory]
+    [InlineData("shop", 0UL)]
+    [InlineData("shop", 7UL)]
+    [InlineData(null, 7UL)]
+    public void A_selected_group_round_trips_without_the_optional_fields_before_it(string? name, ulong id)
+    {
+        byte[] bytes = new byte[WireLimits.HelloBytesMax];
+        GroupId? group = id == 0 ? null : new GroupId(id);
+        var hello = new Hello
+        {
+            Kind = ConnectionKind.Call,
+            GroupName = name,
+            Group = group,
+        };
+        Welcome welcome = DrawWelcome(new SeededRandom(1)) with { Start = 0, Group = group };
+
+        Assert.Equal(hello, HelloCodec.TryReadHello(hello.Kind, bytes.AsSpan(0, HelloCodec.Write(hello, bytes))));
+        Assert.Equal(welcome, HelloCodec.TryReadWelcome(bytes.AsSpan(0, HelloCodec.Write(welcome, bytes))));
+    }
+
     [Fact]
     public void A_truncated_hello_is_rejected()
     {
