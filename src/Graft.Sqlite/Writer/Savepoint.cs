@@ -97,7 +97,8 @@ internal sealed class Savepoint
         if (error is not null)
         {
             // Apart from file I/O, flushing an index is the only part of a savepoint that can fail.
-            bool isOfIndex = ErrorClass.IsResult(code, _session.Vfs.SawFailure);
+            bool isAtLimit = code == ResultCode.Full && _session.Limits.Size is { IsOn: true };
+            bool isOfIndex = !isAtLimit && ErrorClass.IsResult(code, _session.Vfs.SawFailure);
             throw new SqliteException(code, error) { IsOfIndex = isOfIndex };
         }
     }
