@@ -81,7 +81,7 @@ internal static class ArchiveFailure
             [
                 $"{SettingCatalog.Sqlite.Variable}=FILE graft ..., where FILE is that library",
                 .. other.Snapshot is { } snapshot
-                    ? [$"graft restore {ShellWord.Of(archive.Url)} --before {snapshot.Next.Value} --to FILE"]
+                    ? [$"graft restore {archive.Arguments} --before {snapshot.Next.Value} --to FILE"]
                     : Array.Empty<string>(),
             ],
         };

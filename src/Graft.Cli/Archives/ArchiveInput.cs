@@ -2,6 +2,7 @@ using System.CommandLine;
 using Graft.Archive;
 using Graft.Consensus;
 using Graft.Programs;
+using Graft.Server;
 
 namespace Graft.Cli;
 
@@ -27,6 +28,9 @@ internal sealed class ArchiveInput
         HelpName = "id",
     };
 
+    internal DatabaseIdOption DatabaseId { get; } =
+        new("The archived database to read, if a name was used several times. graft archive lists the IDs");
+
     /// <summary>The option that <see cref="SelectEpochAsync"/> reads.</summary>
     internal Option<string?> EpochOption { get; } =
         new("--epoch")
@@ -50,6 +54,7 @@ internal sealed class ArchiveInput
         if (isOfOne)
         {
             verb.Options.Add(_id);
+            verb.Options.Add(DatabaseId);
             verb.Options.Add(EpochOption);
         }
     }
@@ -85,7 +90,7 @@ internal sealed class ArchiveInput
         }
     }
 
-    /// <summary>Finds the archived database that the command refers to.</summary>
+    /// <summary>Finds the archived cluster, and returns its default database or its application.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="archive">The archive.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
@@ -94,7 +99,7 @@ internal sealed class ArchiveInput
     /// <exception cref="FailureException">
     /// No cluster matches, or the archive has several and none was specified.
     /// </exception>
-    internal async Task<GroupSource> FindAsync(
+    internal async Task<GroupSource> FindClusterAsync(
         Invocation run,
         OpenArchive archive,
         CancellationToken cancellation,
@@ -105,6 +110,11 @@ internal sealed class ArchiveInput
         IReadOnlyList<ClusterId> clusters = await archive.ListAsync(cancellation);
         string? typed = run.Typed.GetValue(_id) ?? running?.ToString();
         ClusterId[] matches = [.. clusters.Where(id => typed is null || IsNamed(id, typed))];
+        if (matches.Length > 1 && run.Database is { } name)
+        {
+            matches = await NarrowAsync(archive, matches, name, cancellation);
+        }
+
         IEnumerable<string> names = clusters.Select(id => id == target ? $"{id} (the restore's target)" : $"{id}");
         string suggestion = clusters.Count == 1 ? $"{clusters[0]}" : "ID";
         return matches is [var only]
@@ -123,23 +133,78 @@ internal sealed class ArchiveInput
             );
     }
 
-    /// <summary>Like <see cref="FindAsync"/>, for a command that needs the SQL of the archived writes.</summary>
+    /// <summary>Finds the archived database that the command refers to.</summary>
+    /// <param name="run">The current invocation.</param>
+    /// <param name="archive">The archive.</param>
+    /// <param name="main">The result of <see cref="FindClusterAsync"/>.</param>
+    /// <param name="time">The time of the restore point, if it has one.</param>
+    /// <param name="cancellation">Canceled on Ctrl+C.</param>
+    /// <exception cref="FailureException">The archive has no such database.</exception>
+    internal async Task<GroupSource> SelectDatabaseAsync(
+        Invocation run,
+        OpenArchive archive,
+        GroupSource main,
+        DateTimeOffset? time,
+        CancellationToken cancellation
+    )
+    {
+        var databases = new ArchivedDatabases(archive, main.Cluster);
+        GroupId? id = DatabaseId.Read(run);
+        if (id is not null || (main.Group != ProgramNode.Pages && run.Database is not (null or OwnDatabase.Name)))
+        {
+            return await databases.SelectAsync(
+                run,
+                run.Selection.CheckedName ?? run.Selection.Text,
+                id,
+                time,
+                cancellation
+            );
+        }
+
+        if (!run.IsDatabaseSelected)
+        {
+            OtherDatabases.Report(
+                run,
+                (await databases.ListExistingAsync(cancellation)).ConvertAll(static each => each.Label)
+            );
+        }
+
+        return main;
+    }
+
+    /// <summary>Finds the database for a command that needs the SQL of the archived writes.</summary>
+    /// <remarks>An undo passes the cluster and the group that it writes to.</remarks>
     /// <exception cref="FailureException">The archive is that of a <c>graft run</c> application.</exception>
     internal async Task<GroupSource> FindSqlAsync(
         Invocation run,
         OpenArchive archive,
         CancellationToken cancellation,
-        ClusterId? running = null
-    ) =>
-        await FindAsync(run, archive, cancellation, running) is var source && source.Group == GraftNode.DefaultGroup
-            ? source
-            : throw new FailureException(
+        ClusterId? running = null,
+        GroupId? group = null
+    )
+    {
+        GroupSource main = await FindClusterAsync(run, archive, cancellation, running);
+        if (main.Group == ProgramNode.Pages)
+        {
+            throw new FailureException(
                 new Failure(FailureCode.Refused, "the archive of a graft run application contains no SQL")
                 {
                     Facts = ["it contains changed pages and files, so writes can't be searched or undone"],
                     Hints = [$"graft restore {ShellWord.Of(archive.Url)} --at TIME --to PATH"],
                 }
             );
+        }
+
+        // An undo must not put the rows of a dropped database into its successor by accident.
+        GroupSource source = await SelectDatabaseAsync(run, archive, main, time: null, cancellation);
+        bool isOther = group is not null && source.Group != group;
+        return isOther && (run.Database is null || (source.Cluster == running && DatabaseId.Read(run) is null))
+            ? throw Failure.Usage(
+                "the archived database isn't the one that the undo would change",
+                "specify both --database and --database-id"
+            )
+            : source;
+    }
 
     /// <summary>Restricts a source to the epoch that the user specified, if any.</summary>
     /// <exception cref="FailureException">The value doesn't identify one archived epoch.</exception>
@@ -163,6 +228,26 @@ internal sealed class ArchiveInput
             : throw Failure.Usage(
                 $"{EpochOption.Name}: expected an epoch of the archive ({string.Join(", ", epochs)}), found '{typed}'"
             );
+    }
+
+    // A cluster that replaces a lost one shares its archive, but doesn't have its databases yet.
+    private static async Task<ClusterId[]> NarrowAsync(
+        OpenArchive archive,
+        ClusterId[] clusters,
+        string database,
+        CancellationToken cancellation
+    )
+    {
+        List<ClusterId> found = [];
+        foreach (ClusterId cluster in clusters)
+        {
+            if (await ArchivedDatabase.ListAsync(archive.Store, cluster, database, cancellation) is [_, ..])
+            {
+                found.Add(cluster);
+            }
+        }
+
+        return found.Count > 0 ? [.. found] : clusters;
     }
 
     // The application's data takes precedence over the unused SQL database that version 0.2.0 archived.

@@ -9,6 +9,12 @@ namespace Graft.Cli;
 /// <param name="Url">The URL as entered by the user, for use in suggested commands.</param>
 internal sealed record OpenArchive(IArchiveStore Store, ArchiveKeys Keys, string Url) : IDisposable
 {
+    /// <summary>The flags that select the database being read, with a leading space. Empty for the default.</summary>
+    internal string Selector { get; set; } = "";
+
+    /// <summary>The URL and <see cref="Selector"/>, for suggested commands.</summary>
+    internal string Arguments => ShellWord.Of(Url) + Selector;
+
     public void Dispose() => Store.Dispose();
 
     /// <summary>Lists the clusters that have data in the archive.</summary>

@@ -1,4 +1,5 @@
 using Graft.Archive;
+using Graft.Programs;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -24,7 +25,7 @@ internal sealed class ReplayProgress(Invocation run) : IDisposable
         new(source, scratch, run.SqliteLibrary, run.Terminal.Time)
         {
             History = history,
-            CreateMachine = source.Group == GraftNode.DefaultGroup ? null : TreeExport.CreateMachine,
+            CreateMachine = source.Group == ProgramNode.Pages ? TreeExport.CreateMachine : null,
             Loading = (done, total) =>
                 (_loading ??= TransferBar.OfBytes(run, "loading a snapshot", total)).Report(done),
             Applying = (done, total) =>

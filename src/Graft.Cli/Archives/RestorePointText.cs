@@ -105,9 +105,7 @@ internal static class RestorePointText
                 .. ArchiveFailure.HintsFor(missing.InnerException),
                 .. new[] { earlier, later }
                     .OfType<LogIndex>()
-                    .Select(entry =>
-                        $"graft restore {ShellWord.Of(archive.Url)} --before {entry.Next.Value} --to FILE"
-                    ),
+                    .Select(entry => $"graft restore {archive.Arguments} --before {entry.Next.Value} --to FILE"),
                 $"graft archive {ShellWord.Of(archive.Url)}",
             ],
         };
@@ -125,12 +123,10 @@ internal static class RestorePointText
             ],
             Hints =
             [
-                $"graft archive find {ShellWord.Of(archive.Url)} TEXT, to find the entry of a write",
+                $"graft archive find {archive.Arguments} TEXT, to find the entry of a write",
                 .. new[] { ambiguous.Latest, ambiguous.Earliest }
                     .Distinct()
-                    .Select(entry =>
-                        $"graft restore {ShellWord.Of(archive.Url)} --before {entry.Next.Value} --to FILE"
-                    ),
+                    .Select(entry => $"graft restore {archive.Arguments} --before {entry.Next.Value} --to FILE"),
             ],
         };
 
@@ -172,8 +168,7 @@ internal static class RestorePointText
             Hints =
             [
                 .. ArchiveFailure.HintsFor(missing.InnerException),
-                $"graft restore {ShellWord.Of(archive.Url)} --allow-older --to FILE, to accept the loss "
-                    + "of later writes",
+                $"graft restore {archive.Arguments} --allow-older --to FILE, to accept the loss " + "of later writes",
                 $"graft archive {ShellWord.Of(archive.Url)}",
             ],
         };

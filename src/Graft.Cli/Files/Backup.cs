@@ -29,6 +29,9 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// <summary>Whether the database belongs to an application that also has files or other databases.</summary>
     internal bool IsPartial { get; private init; }
 
+    /// <summary>Makes the file count as the last backup, if it doesn't yet.</summary>
+    internal required BackupConfirmation Confirmation { get; init; }
+
     /// <summary>Downloads a backup. The file appears at the path only when complete, durable and verified.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="connection">The connection to the cluster.</param>
@@ -81,6 +84,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             ulong contained = Math.Max(copied ?? 0, isStale ? 0 : index);
             return new Backup(database with { Path = path }, node, contained, hash)
             {
+                Confirmation = confirmation,
                 IsIndexConfirmed = copied is not null,
                 IsPartial = application == "partial",
             };

@@ -79,12 +79,32 @@ internal sealed record ProgramTarget(
         );
     }
 
+    /// <summary>Returns whether the cluster runs an application. Needs no quorum.</summary>
+    /// <exception cref="FailureException">No node could be asked.</exception>
+    internal static async Task<bool> ExistsAsync(
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellationToken
+    )
+    {
+        using NodeHttp http = await Backup.ConnectAsync(run, connection, cancellationToken);
+        try
+        {
+            (await GetAsync(run, http, Path, cancellationToken)).Dispose();
+            return true;
+        }
+        catch (FailureException failed) when (failed.Failure.Code == FailureCode.Incompatible)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Creates the failure for a flag that needs a <c>graft run</c> cluster.</summary>
     internal static FailureException NoApplication(string flag) =>
         new(
             new Failure(FailureCode.Refused, $"{flag} requires a cluster of graft run, version 0.3.0 or later")
             {
-                Facts = ["a cluster of graft start has one database and no files"],
+                Facts = ["a cluster of graft start replicates no files"],
             }
         );
 

@@ -18,7 +18,6 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
         CancellationToken cancellationToken
     )
     {
-        TreeFiles.ThrowIfExists(path, "choose a new directory for each backup");
         TreeBackup backup = await FetchAsync(run, connection, path, isStale, onCorrupt: null, cancellationToken);
         await run.Terminal.Out.WriteAsync(
             run.IsJson ? JsonText.OfKind("ApplicationBackup", json =>

@@ -82,7 +82,7 @@ internal static class ArchiveFind
                 return exitCode;
             }
 
-            string quotedUrl = ShellWord.Of(archive.Url);
+            string quotedUrl = archive.Arguments;
             string entry = found is [var only] ? $"{only.Index}" : "ENTRY";
             entry += run.Typed.GetValue(input.EpochOption) is { } epoch ? $" --epoch {epoch}" : "";
             run.Inform($"to see the affected rows: {run.Terminal.Name} archive undo {quotedUrl} {entry} --dry-run");

@@ -65,7 +65,7 @@ internal static partial class ArchiveUndo
             using var scratch = new ScratchDirectory();
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
             GroupSource source = await ArchiveFailure.CatchAsync(archive, async () =>
-                await input.FindSqlAsync(run, archive, cancellation, connection.Client.Cluster)
+                await input.FindSqlAsync(run, archive, cancellation, connection.Client.Cluster, connection.Client.Group)
             );
             var history = new WriteHistory(entryIndex);
             using var progress = new ReplayProgress(run);
@@ -75,7 +75,7 @@ internal static partial class ArchiveUndo
                 Epoch? epoch = (await input.SelectEpochAsync(run, source, cancellation)).Epoch;
                 return await ReplayAsync(run, replay, epoch, entryIndex, scratch, cancellation);
             });
-            bool isSameCluster = source.Cluster == connection.Client.Cluster;
+            bool isSameLog = source.Cluster == connection.Client.Cluster && source.Group == connection.Client.Group;
             HistoryReplay later = await connection.CallAsync(
                 CallKind.Read,
                 async (client, cancel) =>
@@ -83,7 +83,7 @@ internal static partial class ArchiveUndo
                     Epoch current = (await client.DescribeAsync(default, cancel)).Membership.Epoch;
                     var rest = new HistoryReplay(replay, history, current, run.Terminal.Time);
                     byte[] probe = SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")]));
-                    string? exclusion = isSameCluster
+                    string? exclusion = isSameLog
                         ? await rest.FindExclusionAsync(async level =>
                             await client.QueryAsync(probe, level, default, cancel)
                         )
@@ -132,7 +132,7 @@ internal static partial class ArchiveUndo
                 ulong lastLoad = history.LastLoad;
 
                 // The plan states an assumption instead if the archive is known to lack entries.
-                request = request with { IsCheckedAfterwards = isSameCluster && (isCheckable || !isArchiving) };
+                request = request with { IsCheckedAfterwards = isSameLog && (isCheckable || !isArchiving) };
                 history.IsCurrent &= attempt <= AttemptsWithProofMax;
                 UndoPlan plan = Plan(request, sql, RestoreCommand(archive, entryIndex), cancellation);
                 string text = Describe(write, plan);
@@ -169,7 +169,7 @@ internal static partial class ArchiveUndo
                         guard == 0
                         || (
                             (await log.FindLastWriteAsync(guard - 1, cancellation)).Value > copy.Index
-                            && !(isSameCluster && await ReplayUntilScriptAsync(guard) && history.LastLoad == lastLoad)
+                            && !(isSameLog && await ReplayUntilScriptAsync(guard) && history.LastLoad == lastLoad)
                         )
                     )
                     {
@@ -207,7 +207,7 @@ internal static partial class ArchiveUndo
 
                 // The guard is also in a database that was restored to a point after the guard's creation.
                 bool hasRenumbered = plan.Tables.Any(static table => table.NewRowIds.Count > 0);
-                if ((plan.Reverted.Count > 0 || hasRenumbered) && isSameCluster)
+                if ((plan.Reverted.Count > 0 || hasRenumbered) && isSameLog)
                 {
                     bool isChecked = index > 0 && await ReplayUntilScriptAsync(index);
                     outcome.AddRange(await CorrectAsync(run, connection, request, plan, sql, cancellation));
@@ -254,8 +254,8 @@ internal static partial class ArchiveUndo
             // A backup reports only a lower bound of its index. A read after the backup gives an upper bound.
             async Task CatchUpAsync(bool waits)
             {
-                // The log of another cluster doesn't lead to the current database, whatever its indexes are.
-                if (source.Cluster != connection.Client.Cluster)
+                // The log of another database doesn't lead to the current one, whatever its indexes are.
+                if (!isSameLog)
                 {
                     return;
                 }
@@ -308,7 +308,7 @@ internal static partial class ArchiveUndo
     }
 
     private static string RestoreCommand(OpenArchive archive, LogIndex entryIndex) =>
-        $"graft restore {ShellWord.Of(archive.Url)} --before {entryIndex.Value} --to FILE";
+        $"graft restore {archive.Arguments} --before {entryIndex.Value} --to FILE";
 
     private static async Task<List<string[]>> ReadOutcomeAsync(
         Invocation run,

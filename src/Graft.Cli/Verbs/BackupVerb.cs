@@ -14,14 +14,10 @@ internal static class BackupVerb
         {
             Description = "Back up one node's possibly stale data, even without a quorum",
         };
-        var database = new Option<string?>("--database")
-        {
-            Description = "The database to back up, if the application under graft run has several",
-            HelpName = "name",
-        };
+        var id = new DatabaseIdOption("Back up the database with this ID, even if it has no name");
         var all = new Option<bool>("--all")
         {
-            Description = "Back up all databases and files of a graft run application into a new directory",
+            Description = "Back up all databases, and the files of a graft run application, into a new directory",
         };
         var partial = new Option<bool>("--partial")
         {
@@ -30,7 +26,7 @@ internal static class BackupVerb
         var verb = new GraftVerb("backup", "Back up the database to a file", VerbGroup.Safety)
         {
             Arguments = { path },
-            Options = { force, stale, database, all, partial },
+            Options = { force, stale, id, all, partial },
             Examples = ["graft backup orders.db", "graft backup /backups/orders-$(date +%F).db -q || alert"],
             Remarks =
             [
@@ -45,7 +41,7 @@ internal static class BackupVerb
                 "also limits each group's snapshot.",
             ],
         };
-        return verbs.Calling(verb, async (run, connection, cancellation) =>
+        return verbs.With(verb, async (run, cancellation) =>
         {
             if (run.Typed.GetValue(path) == "-")
             {
@@ -55,42 +51,51 @@ internal static class BackupVerb
                 );
             }
 
-            if (run.Typed.GetValue(all))
+            Invocation root = run.ForDatabase(null);
+            (string target, bool isStale) = (run.Typed.GetValue(path)!, run.Typed.GetValue(stale));
+            if (id.Read(run) is { } group)
             {
-                return run.Typed.GetValue(force) || run.Typed.GetValue(database) is not null
-                    ? throw Failure.Usage("--all can't be used with --force or --database")
-                    : await TreeBackup.RunAsync(
-                        run,
-                        connection,
-                        run.Typed.GetValue(path)!,
-                        run.Typed.GetValue(stale),
-                        cancellation
-                    );
+                run =
+                    run.DatabaseFlag is null && !run.Typed.GetValue(all)
+                        ? run.ForGroup(group)
+                        : throw Failure.Usage("--database-id can't be used with --all or --database");
             }
 
-            if (await StateBackup.IsSupportedAsync(run, connection, cancellation))
+            if (run.Typed.GetValue(all))
             {
-                return run.Typed.GetValue(database) is null
+                return run.Typed.GetValue(force) || run.DatabaseFlag is not null
+                    ? throw Failure.Usage("--all can't be used with --force or --database")
+                    : await RunAllAsync(root, target, isStale, cancellation);
+            }
+
+            (run, string? file) = await SelectAsync(run, cancellation);
+            await using var connection = new Connection(run);
+            if (
+                run.Selection is { Name: null, Id: null }
+                && await StateBackup.IsSupportedAsync(run, connection, cancellation)
+            )
+            {
+                return run.DatabaseFlag is null
                     ? await StateBackup.RunAsync(
                         run,
                         connection,
-                        run.Typed.GetValue(path)!,
+                        target,
                         run.Typed.GetValue(force),
-                        (run.Typed.GetValue(stale), run.Typed.GetValue(partial)),
+                        (isStale, run.Typed.GetValue(partial)),
                         cancellation
                     )
-                    : throw Failure.Usage("--database can't be used, because this cluster has no SQL database");
+                    : throw NoSql();
             }
 
             long began = run.Terminal.Time.GetTimestamp();
             Backup backup = await Backup.FetchAsync(
                 run,
                 connection,
-                run.Typed.GetValue(path)!,
+                target,
                 run.Typed.GetValue(force),
-                run.Typed.GetValue(stale),
+                isStale,
                 cancellation,
-                run.Typed.GetValue(database),
+                file,
                 countsAsBackup: true
             );
             if (run.IsJson)
@@ -121,8 +126,48 @@ internal static class BackupVerb
                 run.Inform($"to back up everything: {run.Terminal.Name} backup --all DIRECTORY");
             }
 
+            await OtherDatabases.ReportAsync(run, cancellation, isStale);
             return 0;
         });
+    }
+
+    private static FailureException NoSql() =>
+        Failure.Usage("--database can't be used, because this cluster has no SQL database");
+
+    private static async Task<(Invocation Run, string? File)> SelectAsync(
+        Invocation run,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            return await ApplicationDatabase.SplitAsync(run, cancellation);
+        }
+        catch (FailureException failed) when (failed.Failure.Code == FailureCode.Refused)
+        {
+            Invocation root = run.ForDatabase(null);
+            await using var connection = new Connection(root);
+            if (await StateBackup.IsSupportedAsync(root, connection, cancellation))
+            {
+                throw NoSql();
+            }
+
+            throw;
+        }
+    }
+
+    private static async Task<int> RunAllAsync(
+        Invocation run,
+        string path,
+        bool isStale,
+        CancellationToken cancellation
+    )
+    {
+        TreeFiles.ThrowIfExists(path, "choose a new directory for each backup");
+        await using var connection = new Connection(run);
+        return await ProgramTarget.ExistsAsync(run, connection, cancellation)
+            ? await TreeBackup.RunAsync(run, connection, path, isStale, cancellation)
+            : await ClusterBackup.RunAsync(run, path, isStale, cancellation);
     }
 
     private static string DescribeCheck(LocalDatabase database) =>

@@ -74,5 +74,5 @@ internal sealed class ArchivedDatabases
         : null;
 
     private ArchivedGroup GroupOf(HostedDatabase database) =>
-        new(_node, database.Group, _data.ChangesLibrary, () => database.Machine.Damage, check: null, _time);
+        new(_node, database.Group, _data.ChangesLibrary, () => database.Machine.StructuralDamage, check: null, _time);
 }
