@@ -1,5 +1,9 @@
 using System.CommandLine;
 using Graft.Archive;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Programs;
+using Graft.Server;
 
 namespace Graft.Cli;
 
@@ -38,12 +42,6 @@ internal sealed class ArchiveRestore
         Description = "If the requested point can't be restored from the archive, restore the nearest earlier point",
     };
 
-    private readonly Option<string?> _database = new("--database")
-    {
-        Description = "Restore only this database of a graft run application",
-        HelpName = "name",
-    };
-
     private readonly Option<string?> _files = new("--files")
     {
         Description = "Restore only this replicated directory of a graft run application",
@@ -61,7 +59,6 @@ internal sealed class ArchiveRestore
 
     internal void AddTo(GraftVerb verb)
     {
-        verb.Options.Add(_database);
         verb.Options.Add(_files);
         verb.Options.Add(_before);
         verb.Options.Add(_at);
@@ -84,7 +81,7 @@ internal sealed class ArchiveRestore
 
         Option? typed = run.Typed.GetValue(_allowsOlder)
             ? _allowsOlder
-            : Array.Find([_before, _at, _input.EpochOption, _to, _accounts], option =>
+            : Array.Find([_before, _at, _input.EpochOption, _input.DatabaseId, _to, _accounts], option =>
                 run.Typed.GetValue(option) is not null
             );
         return typed is null || !File.Exists(given)
@@ -98,7 +95,9 @@ internal sealed class ArchiveRestore
     /// <summary>Returns the value of <c>--to</c> for the backup of a state machine, or null if absent.</summary>
     /// <exception cref="FailureException">A flag selects a restore point, but the backup has only one.</exception>
     internal string? DirectoryFor(Invocation run, string given) =>
-        Array.Find([_before, _at, _input.EpochOption, _accounts], option => run.Typed.GetValue(option) is not null)
+        Array.Find([_before, _at, _input.EpochOption, _input.DatabaseId, _accounts], option =>
+            run.Typed.GetValue(option) is not null
+        )
             is { } typed
             ? throw Failure.Usage($"{typed.Name} can only be used with an archive, but '{given}' is a file")
             : run.Typed.GetValue(_to);
@@ -111,7 +110,7 @@ internal sealed class ArchiveRestore
             // The top level of an archive has a directory for each cluster, named with 16 hexadecimal digits.
             return Directory.Exists(given)
                 && !run.Typed.GetValue(_allowsOlder)
-                && Array.TrueForAll([_before, _at, _input.EpochOption, _accounts], option =>
+                && Array.TrueForAll([_before, _at, _input.EpochOption, _input.DatabaseId, _accounts], option =>
                     run.Typed.GetValue(option) is null
                 )
                 && !Directory
@@ -131,15 +130,74 @@ internal sealed class ArchiveRestore
 
     /// <summary>Returns the part of an application's data that the flags select.</summary>
     internal TreeSelection ReadSelection(Invocation run) =>
-        (run.Typed.GetValue(_database), run.Typed.GetValue(_files)) switch
+        (run.DatabaseFlag, run.Typed.GetValue(_files)) switch
         {
-            ({ }, { }) => throw Failure.Usage($"{_database.Name} and {_files.Name} can't be used together"),
-            ("", _) or (_, "") => throw Failure.Usage($"{_database.Name} and {_files.Name} need a name"),
+            ({ }, { }) => throw Failure.Usage($"--database and {_files.Name} can't be used together"),
+            ("", _) or (_, "") => throw Failure.Usage($"--database and {_files.Name} need a name"),
             var (database, root) => new TreeSelection(database, root?.TrimEnd('/')),
         };
 
     /// <summary>Whether to restore to a file only, leaving the cluster unchanged.</summary>
     internal bool IsToFile(Invocation run) => run.Typed.GetValue(_to) is not null;
+
+    /// <summary>Returns the value of <c>--to</c>, or null if absent.</summary>
+    internal string? ReadDestination(Invocation run) => run.Typed.GetValue(_to);
+
+    /// <summary>Whether <c>--database-id</c> selects the archived database.</summary>
+    internal bool HasDatabaseId(Invocation run) => _input.DatabaseId.Read(run) is not null;
+
+    /// <exception cref="FailureException">A flag applies to only one database.</exception>
+    internal void CheckFlagsForAll(Invocation run)
+    {
+        Option? typed = Array.Find([_before, _files, _input.DatabaseId], option =>
+            run.Typed.GetValue(option) is not null
+        );
+        if ((run.DatabaseFlag is null ? typed?.Name : "--database") is { } flag)
+        {
+            throw Failure.Usage($"--all and {flag} can't be used together: {flag} applies to one database");
+        }
+    }
+
+    /// <inheritdoc cref="ArchiveInput.Open"/>
+    internal OpenArchive Open(Invocation run, string url) => _input.Open(run, url);
+
+    /// <summary>Writes the selected SQL database to a path. Its target doesn't have to exist yet.</summary>
+    internal async Task<RestoreItem> ReadOneAsync(
+        Invocation run,
+        OpenArchive archive,
+        string path,
+        CancellationToken cancellation
+    )
+    {
+        RestorePoint point = RestorePointText.Read(run, _before, _at);
+        RestoredDatabase restored = await ReadDataAsync(run, archive, point, path, null, null, cancellation);
+        run.Inform($"read from {archive.Url}: {restored.Place}");
+        return ItemOf(run, archive, restored, point);
+    }
+
+    /// <summary>Writes all databases that existed at the restore point to files. The default one comes last.</summary>
+    internal Task<List<RestoreItem>> ReadAllAsync(
+        Invocation run,
+        OpenArchive archive,
+        RestoreTarget? target,
+        Func<string, string> pathOf,
+        CancellationToken cancellation
+    ) => ArchiveFailure.CatchAsync(archive, async () =>
+        {
+            RestorePoint point = RestorePointText.Read(run, _before, _at);
+            GroupSource main = await FindClusterAsync(run, archive, point, target, cancellation);
+            if (main.Group == ProgramNode.Pages)
+            {
+                throw Failure.Usage("--all doesn't apply to graft run, whose restore includes everything by default");
+            }
+
+            var cluster = new ClusterReplay(run, archive, point, run.Typed.GetValue(_allowsOlder), pathOf);
+            List<RestoredDatabase> all = await cluster.WriteAsync(
+                await _input.SelectEpochAsync(run, main, cancellation),
+                cancellation
+            );
+            return all.ConvertAll(restored => ItemOf(run, archive, restored, point));
+        });
 
     /// <summary>Restores to the file given by <c>--to</c> and prints the result.</summary>
     internal async Task<int> WriteAsync(Invocation run, string url, CancellationToken cancellation)
@@ -188,24 +246,110 @@ internal sealed class ArchiveRestore
     {
         RestorePoint restorePoint = RestorePointText.Read(run, _before, _at);
         using OpenArchive archive = _input.Open(run, url);
-        RestoredDatabase restored = await RestoredDatabase.WriteAsync(
+        RestoredDatabase restored = await ReadDataAsync(
             run,
             archive,
-            _input,
             restorePoint,
-            run.Typed.GetValue(_allowsOlder),
-            selection,
             path,
+            selection,
             target,
             cancellation
         );
+        if (target is null)
+        {
+            return (restored, MetadataRestore.Nothing("--to writes only the data"));
+        }
+
+        string origin = restored.Source.Cluster == target.Cluster ? "" : $", of cluster {restored.Source.Cluster}";
+        run.Inform($"read from {url}: {restored.Place}{origin}");
+        return (
+            restored,
+            selection?.Flag is { } flag
+                ? MetadataRestore.Nothing($"{flag} selects only data")
+                : await PlanMetadataAsync(run, archive, restored, restorePoint, target, cancellation)
+        );
+    }
+
+    private RestoreItem ItemOf(Invocation run, OpenArchive archive, RestoredDatabase restored, RestorePoint point) =>
+        RestoreItem.Of(restored, (target, cancellation) =>
+            PlanMetadataAsync(run, archive, restored, point, target, cancellation)
+        );
+
+    private async Task<GroupSource> FindClusterAsync(
+        Invocation run,
+        OpenArchive archive,
+        RestorePoint point,
+        RestoreTarget? target,
+        CancellationToken cancellation
+    )
+    {
+        DateTimeOffset now = run.Terminal.Time.GetUtcNow();
+        ClusterId? predecessor = target is null
+            ? null
+            : await ArchivedMetadata.FindPredecessorAsync(archive, target, point, now, cancellation);
+        return await _input.FindClusterAsync(run, archive, cancellation, predecessor, target?.Cluster);
+    }
+
+    private async Task<RestoredDatabase> ReadDataAsync(
+        Invocation run,
+        OpenArchive archive,
+        RestorePoint point,
+        string path,
+        TreeSelection? selection,
+        RestoreTarget? target,
+        CancellationToken cancellation
+    )
+    {
+        GroupSource source = await ArchiveFailure.CatchAsync(archive, async () =>
+        {
+            GroupSource found = await FindClusterAsync(run, archive, point, target, cancellation);
+            if (selection is { Database: OwnDatabase.Name })
+            {
+                found = selection.IsBundle
+                    ? throw Failure.Usage($"--database {OwnDatabase.Name} requires --to")
+                    : found with
+                    {
+                        Group = GraftNode.DefaultGroup,
+                    };
+            }
+            else if (found.Group == GraftNode.DefaultGroup && selection?.Root is not null)
+            {
+                throw Failure.Usage($"{_files.Name} requires the archive of a graft run application");
+            }
+
+            found = await _input.SelectDatabaseAsync(run, archive, found, point.Time, cancellation);
+            return await _input.SelectEpochAsync(run, found, cancellation);
+        });
+        RestoredDatabase restored = await RestoredDatabase.WriteAsync(
+            run,
+            archive,
+            source,
+            point,
+            run.Typed.GetValue(_allowsOlder),
+            selection,
+            path,
+            cancellation
+        );
+
+        // The names of markers aren't authenticated, but the database knows its own name.
+        if (
+            GroupNames.IsAssigned(source.Group)
+            && (restored.State is not { } state || !GroupNames.Comparer.Equals(state.Name, run.Database ?? state.Name))
+        )
+        {
+            File.Delete(path);
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "the selected database didn't exist at that restore point")
+            );
+        }
+
         if (selection is null && restored.Export?.Totals is not null)
         {
             throw new FailureException(
                 new Failure(FailureCode.Refused, "the archive contains an application's files or several databases")
                 {
                     Facts = ["only a cluster of graft run, version 0.3.0 or later, can restore those"],
-                    Hints = [$"graft restore {ShellWord.Of(url)} --database NAME --to FILE"],
+                    Hints = [$"graft restore {ShellWord.Of(archive.Url)} --database NAME --to FILE"],
                 }
             );
         }
@@ -220,19 +364,7 @@ internal sealed class ArchiveRestore
             run.Warn("the archive ends before the requested time; any later writes are not included");
         }
 
-        if (target is null)
-        {
-            return (restored, MetadataRestore.Nothing("--to writes only the data"));
-        }
-
-        string origin = restored.Source.Cluster == target.Cluster ? "" : $", of cluster {restored.Source.Cluster}";
-        run.Inform($"read from {url}: {restored.Place}{origin}");
-        return (
-            restored,
-            selection?.Flag is { } flag
-                ? MetadataRestore.Nothing($"{flag} selects only data")
-                : await PlanMetadataAsync(run, archive, restored, restorePoint, target, cancellation)
-        );
+        return restored;
     }
 
     private AccountSource? ReadAccountSource(Invocation run) =>
@@ -255,7 +387,8 @@ internal sealed class ArchiveRestore
     )
     {
         (GroupSource source, AccountSource choice) = (restored.Source, ReadAccountSource(run) ?? AccountSource.Newest);
-        bool restoresAccounts = target.WhyNoAccounts(source.Cluster, choice) is null;
+        ClusterId origin = target.OriginOf(source);
+        bool restoresAccounts = target.WhyNoAccounts(origin, choice) is null;
         if (!restoresAccounts && target.Accounts is { } present && RestoreTarget.MarkersIn(present) is [var marker, ..])
         {
             await run.Terminal.Error.WriteLineAsync(
@@ -271,7 +404,7 @@ internal sealed class ArchiveRestore
             );
         }
 
-        if (source.Cluster == target.Cluster && !restoresAccounts)
+        if (origin == target.Cluster && !restoresAccounts)
         {
             return MetadataRestore.Nothing("the cluster keeps its own");
         }
@@ -299,7 +432,7 @@ internal sealed class ArchiveRestore
             run.Warn($"the newest settings and webhooks can't be read: {failed.Failure.Message}");
         }
 
-        return metadata is not null ? MetadataRestore.Plan(metadata, source.Cluster, target, choice)
+        return metadata is not null ? MetadataRestore.Plan(metadata, origin, target, choice)
             : restored.Export is null ? MetadataRestore.Nothing("the archived ones are corrupt")
             : MetadataRestore.Nothing("no readable copy was found; graft run archives them since version 0.4.0");
 

@@ -47,6 +47,7 @@ internal sealed class MetadataRestore
         var plan = new MetadataRestore();
         AccountList list = archived.Accounts;
         list = list with { Accounts = list.Accounts.RemoveRange(RestoreTarget.MarkersIn(list)) };
+        list = GroupNames.IsAssigned(target.Group) ? plan.WithoutAdministrators(list) : list;
         if ((list.Accounts.IsEmpty ? NoneArchived : target.WhyNoAccounts(source, choice)) is { } reason)
         {
             plan.Report.Omit(Accounts, reason);
@@ -60,7 +61,7 @@ internal sealed class MetadataRestore
             );
         }
 
-        bool isNew = target.IsNew && source != target.Cluster;
+        bool isNew = (target.IsNew || target.IsCreated) && source != target.Cluster;
         plan.PlanSettings(archived, target, isNew);
         plan.PlanWebhooks(archived.Webhooks, target, isNew);
         return plan;
@@ -235,6 +236,27 @@ internal sealed class MetadataRestore
         }
     }
 
+    private AccountList WithoutAdministrators(AccountList list)
+    {
+        string[] names =
+        [
+            .. list.Accounts.Values.Where(static each => each.Rights.IsAdministrator).Select(static each => each.Name),
+        ];
+        if (names.Length > 0)
+        {
+            Report.Warn(Accounts, $"{string.Join(", ", names)} (a named database has no administrators)");
+        }
+
+        IEnumerable<AccountToken> tokens = list.Tokens.Values.Where(each =>
+            list.Accounts.GetValueOrDefault(each.User) is { Rights.IsAdministrator: true }
+        );
+        return list with
+        {
+            Accounts = list.Accounts.RemoveRange(names),
+            Tokens = list.Tokens.RemoveRange(tokens.Select(static each => each.Id)),
+        };
+    }
+
     private void PlanSettings(ClusterMetadata archived, RestoreTarget target, bool isNew)
     {
         List<string> restored = [];
@@ -246,7 +268,7 @@ internal sealed class MetadataRestore
             {
                 restored.AddRange(setting.Value == setting.Default ? [] : [text]);
             }
-            else if (isNew && setting.Current == setting.Default)
+            else if (isNew && (setting.Current == setting.Default || (target.IsCreated && setting.Current is not null)))
             {
                 restored.Add(text);
                 _settings.Add((text, setting.Command));

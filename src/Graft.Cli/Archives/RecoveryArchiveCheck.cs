@@ -10,6 +10,9 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
 {
     private GroupHistory? Newer { get; init; }
 
+    // The named databases of which the archive has more than the survivors.
+    private List<(string Label, GroupHistory History)> Ahead { get; } = [];
+
     private string? Error { get; init; }
 
     /// <summary>Reads the archive. An unreadable archive is reported, but must never prevent the recovery.</summary>
@@ -19,6 +22,7 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
         ArchiveInput input,
         string? configured,
         SurvivorState survivor,
+        IReadOnlyList<SurvivorState> all,
         string[] directories,
         CancellationToken cancellationToken
     )
@@ -41,9 +45,26 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
         try
         {
             using OpenArchive archive = input.Open(run, url);
-            var source = new GroupSource(archive.Store, archive.Keys, survivor.Cluster, survivor.Group);
+            var catalog = new ArchivedDatabases(archive, survivor.Cluster);
             DateTimeOffset now = run.Terminal.Time.GetUtcNow();
-            return check with { Newer = await SurvivorComparison.FindNewerAsync(source, survivor, now, linked.Token) };
+            check = check with
+            {
+                Newer = await SurvivorComparison.FindNewerAsync(
+                    catalog.SourceOf(survivor.Group, null),
+                    survivor,
+                    now,
+                    linked.Token
+                ),
+            };
+            foreach ((string label, GroupSource source) in await catalog.ListExistingAsync(linked.Token))
+            {
+                GroupHistory? newer = all.FirstOrDefault(each => each.Group == source.Group) is { } kept
+                    ? await SurvivorComparison.FindNewerAsync(source, kept, now, linked.Token)
+                    : (await source.ListAsync(linked.Token)).FirstOrDefault(each => each.Epoch == survivor.Epoch);
+                check.Ahead.AddRange(newer is null ? [] : [(label, newer)]);
+            }
+
+            return check;
         }
         catch (ArchiveException exception)
         {
@@ -66,15 +87,20 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
 
     /// <summary>Returns indented lines for the plan and the result.</summary>
     internal string Describe(string command) =>
-        Newer is { } history
-            ? "  warning: the archive has writes that the survivors lack, up to entry "
-                + $"{Words.Number(history.Known!.Value.Last.Value)}, {RestorePointText.Of(history.Time ?? default)}\n"
-                + "    to get them back, run this after the recovery, before applications write again:\n"
-                + $"    {command} restore {ShellWord.Of(Url)} --cluster-id {Survivor.Cluster} --epoch {history.Epoch}\n"
-        : Error is null ? "  the survivors have all writes that are in the archive\n"
-        : "  warning: the archive couldn't be checked, and may have writes that the survivors lack\n"
-            + $"    {PlainText.Of(Error)}\n"
-            + $"    use the nodes' --archive and --archive-key, and see {command} help recovery\n";
+        (Newer is null ? "" : DescribeNewer(command, Newer, "", ""))
+        + string.Concat(
+            Ahead.Select(each =>
+                DescribeNewer(command, each.History, $" to {each.Label}", $" --database-id {each.History.Group.Value}")
+            )
+        )
+        + (
+            Error is not null
+                ? "  warning: the archive couldn't be checked, and may have writes that the survivors lack\n"
+                    + $"    {PlainText.Of(Error)}\n"
+                    + $"    use the nodes' --archive and --archive-key, and see {command} help recovery\n"
+            : Newer is null && Ahead.Count == 0 ? "  the survivors have all writes that are in the archive\n"
+            : ""
+        );
 
     internal void WriteJson(Utf8JsonWriter json)
     {
@@ -82,7 +108,7 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
         json.WriteString("place", Url);
         json.WriteString(
             "state",
-            Newer is not null ? "ahead"
+            Newer is not null || Ahead.Count > 0 ? "ahead"
                 : Error is null ? "covered"
                 : "unknown"
         );
@@ -93,6 +119,20 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
             json.WriteNumber("lastIndex", history.Known!.Value.Last.Value);
         }
 
+        if (Ahead.Count > 0)
+        {
+            json.WriteStartArray("databasesAhead");
+            Ahead.ForEach(each => json.WriteStringValue(each.Label));
+            json.WriteEndArray();
+        }
+
         json.WriteEndObject();
     }
+
+    private string DescribeNewer(string command, GroupHistory history, string database, string selector) =>
+        $"  warning: the archive has writes{database} that the survivors lack, up to entry "
+        + $"{Words.Number(history.Known!.Value.Last.Value)}, {RestorePointText.Of(history.Time ?? default)}\n"
+        + "    to get them back, run this after the recovery, before applications write again:\n"
+        + $"    {command} restore {ShellWord.Of(Url)} --cluster-id {Survivor.Cluster} --epoch {history.Epoch}"
+        + $"{selector}\n";
 }

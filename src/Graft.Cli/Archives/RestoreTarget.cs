@@ -1,4 +1,5 @@
 using System.Globalization;
+using Graft.Archive;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
@@ -24,6 +25,12 @@ internal sealed record RestoreTarget(
 
     /// <summary>The time of the query, by the command's clock.</summary>
     internal DateTimeOffset Time { get; init; }
+
+    /// <summary>The group of the database that the restore writes to.</summary>
+    internal GroupId Group { get; init; } = GraftNode.DefaultGroup;
+
+    /// <summary>Whether the restore has created the database, so that nobody has chosen its settings.</summary>
+    internal bool IsCreated { get; init; }
 
     /// <summary>Whether foreign keys are enforced; null if that is unknown.</summary>
     internal bool? ForeignKeys { get; init; }
@@ -75,8 +82,16 @@ internal sealed record RestoreTarget(
         return new(connection.Client.Cluster, leader, accounts, hasSecret, hasTables)
         {
             Time = run.Terminal.Time.GetUtcNow(),
+            Group = connection.Client.Group,
         };
     }
+
+    /// <summary>Identifies a source. The result equals <see cref="Cluster"/> only for the target itself.</summary>
+    /// <remarks>Another database of the same cluster is as foreign to the target as another cluster is.</remarks>
+    internal ClusterId OriginOf(GroupSource source) =>
+        GroupNames.IsAssigned(Group) || GroupNames.IsAssigned(source.Group)
+            ? new(source.Cluster.Value ^ source.Group.Value ^ Group.Value)
+            : source.Cluster;
 
     /// <summary>Returns whether a restore of a cluster's accounts was interrupted, and its marker is recent.</summary>
     internal bool IsRestoring(ClusterId source) =>

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Graft.Archive;
 using Graft.Consensus;
 using Graft.Pages;
-using Graft.Programs;
 using Graft.Sqlite;
 using Graft.Storage;
 
@@ -31,6 +30,15 @@ internal sealed record RestoredDatabase(
     /// <summary>The metadata in the restored SQL database; null if there is none, or if it is unreadable.</summary>
     internal ClusterMetadata? Metadata { get; init; }
 
+    /// <summary>The name and size limit of a named database; null for others, and before it was opened.</summary>
+    internal DatabaseState? State { get; init; }
+
+    /// <summary>The epoch of <see cref="Last"/>.</summary>
+    internal Epoch Epoch { get; init; }
+
+    /// <summary>The cluster's groups at the restore point, if this is the default database.</summary>
+    internal GroupRegistry? Groups { get; init; }
+
     /// <summary>Describes the last write included, for display.</summary>
     internal string Place => $"all writes up to entry {Words.Number(Last.Value)}, {RestorePointText.Of(Time)}";
 
@@ -39,12 +47,11 @@ internal sealed record RestoredDatabase(
     internal static async Task<RestoredDatabase> WriteAsync(
         Invocation run,
         OpenArchive archive,
-        ArchiveInput input,
+        GroupSource source,
         RestorePoint restorePoint,
         bool allowsOlder,
         TreeSelection? selection,
         string path,
-        RestoreTarget? target,
         CancellationToken cancellation
     )
     {
@@ -52,27 +59,6 @@ internal sealed record RestoredDatabase(
         using var scratch = new ScratchDirectory(path);
         return await ArchiveFailure.CatchAsync(archive, async () =>
         {
-            DateTimeOffset now = run.Terminal.Time.GetUtcNow();
-            ClusterId? predecessor = target is null
-                ? null
-                : await ArchivedMetadata.FindPredecessorAsync(archive, target, restorePoint, now, cancellation);
-            GroupSource source = await input.FindAsync(run, archive, cancellation, predecessor, target?.Cluster);
-            if (selection is { Database: ProgramDatabaseNames.Own })
-            {
-                source = selection.IsBundle
-                    ? throw Failure.Usage($"--database {ProgramDatabaseNames.Own} requires --to")
-                    : new GroupSource(archive.Store, archive.Keys, source.Cluster, GraftNode.DefaultGroup);
-            }
-            else if (
-                source.Group == GraftNode.DefaultGroup
-                && selection?.Flag is { } flag
-                && (selection.Root is not null || !selection.IsBundle)
-            )
-            {
-                throw Failure.Usage($"{flag} requires the archive of a graft run application");
-            }
-
-            source = await input.SelectEpochAsync(run, source, cancellation);
             source = source with { UploadClock = restorePoint.Last is null ? run.Terminal.Time : null };
             using var progress = new ReplayProgress(run);
             await using GroupReplay replay = progress.Follow(source, scratch.PathOf("replay"));
@@ -112,11 +98,14 @@ internal sealed record RestoredDatabase(
                 source,
                 replay.Applied.Index,
                 replay.Time,
-                replay.IsEnd
+                replay.IsEnd && replay.Machine is not SqliteStateMachine { State.IsRetired: true }
             )
             {
                 Fallback = fallback,
                 Export = export,
+                State = (replay.Machine as SqliteStateMachine)?.State,
+                Groups = replay.Groups,
+                Epoch = replay.Epoch,
                 Metadata = replay.Machine is SqliteStateMachine machine ? ClusterMetadata.Of(machine) : null,
             };
         });

@@ -43,7 +43,7 @@ internal static class ArchiveVerb
         {
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
             List<Part> parts = await ArchiveFailure.CatchAsync(archive, () =>
-                ReadAsync(archive, run.Terminal.Time, cancellation)
+                ReadAsync(archive, run.Selection, run.Terminal.Time, cancellation)
             );
             await run.Terminal.Out.WriteAsync(run.IsJson ? Json(archive, parts) : Describe(run, archive, parts));
             return parts.Exists(static part => part.HasGap) ? (int)FailureCode.Findings : 0;
@@ -59,6 +59,7 @@ internal static class ArchiveVerb
 
     private static async Task<List<Part>> ReadAsync(
         OpenArchive archive,
+        DatabaseChoice choice,
         TimeProvider time,
         CancellationToken cancellation
     )
@@ -66,67 +67,111 @@ internal static class ArchiveVerb
         var parts = new List<Part>();
         foreach (ClusterId cluster in await archive.ListAsync(cancellation))
         {
-            // As in a restore, an unencrypted tail's table counts as part of the listing.
-            var reader = new InventoryReader(archive.Store, cluster, archive.Keys.AcceptingPlain());
-            Inventory found = await reader.ReadAsync(cancellation);
+            var catalog = new ArchivedDatabases(archive, cluster);
+            Inventory found = await catalog.ReadInventoryAsync(cancellation);
             bool hasProgram =
                 found.Histories.Any(static each => each.Group == ProgramNode.Pages)
                 || found.Heartbeats.Any(static each => each.Group == ProgramNode.Pages);
-            GroupId group = hasProgram ? ProgramNode.Pages : GraftNode.DefaultGroup;
-            var listing = GroupListing.Of(found, group);
-            ArchiveException? later = listing.FindLaterWrites(time.GetUtcNow());
-            if (found.Locked is { } locked && (later is not null || locked.Mismatch == KeyMismatch.NoKeys))
+            GroupId main = hasProgram ? ProgramNode.Pages : GraftNode.DefaultGroup;
+            var part = new Part(cluster, found, []);
+            foreach (ArchivedDatabase each in await catalog.ListAsync(choice.Text, cancellation))
             {
-                throw locked;
+                part.Databases[each.Group] = (await catalog.LabelAsync(each, cancellation), each);
             }
 
-            // Rule out an upload in progress, as a restore does.
-            var source = new GroupSource(archive.Store, archive.Keys, cluster, group)
+            IEnumerable<GroupId> groups =
+                hasProgram ? [main]
+                : choice.Text is null
+                    ? found.Histories.Select(static each => each.Group).Prepend(main).Union(part.Databases.Keys)
+                : choice.Name is null ? [main]
+                : part.Databases.Keys;
+            foreach (GroupId group in groups)
             {
-                UploadClock = time,
-                NeedsWholeLog = true,
-            };
-            if (later is not null || found.HasLostTails || source.MayAwaitUpload(listing))
-            {
-                listing = await source.ReadAsync(cancellation);
-                later = listing.FindLaterWrites(time.GetUtcNow());
-                found = found with
-                {
-                    Histories =
-                    [
-                        .. listing.Histories.Reverse(),
-                        .. found.Histories.Where(each => each.Group != source.Group),
-                    ],
-                };
-            }
-
-            var groups = new List<(GroupHistory, IReadOnlyList<RestorePointRange>)>();
-            foreach (GroupHistory history in found.Histories.Where(each => !hasProgram || each.Group == group))
-            {
-                EpochTimeline timeline = await EpochTimeline.ReadAsync(
+                GroupSource source = catalog.SourceOf(group, part.Databases.GetValueOrDefault(group).Markers);
+                await AddAsync(
+                    part,
+                    archive,
                     source with
                     {
-                        Group = history.Group,
+                        UploadClock = time,
+                        NeedsWholeLog = true,
                     },
-                    GroupListing.Of(found, history.Group),
-                    time.GetUtcNow(),
+                    time,
                     cancellation
                 );
-                groups.Add((history, await RestorePointRange.ReadAsync(archive, history, timeline, cancellation)));
             }
 
-            parts.Add(new Part(cluster, found, groups, later));
+            parts.AddRange(groups.Any() ? [part] : []);
         }
 
-        return parts;
+        return parts.Count > 0
+            ? parts
+            : throw new FailureException(new(FailureCode.Refused, $"the archive contains no database '{choice.Text}'"));
+    }
+
+    private static async Task AddAsync(
+        Part part,
+        OpenArchive archive,
+        GroupSource source,
+        TimeProvider time,
+        CancellationToken cancellation
+    )
+    {
+        var listing = GroupListing.Of(part.Found, source.Group);
+        ArchiveException? later = listing.FindLaterWrites(time.GetUtcNow());
+        if (
+            part.Found.Locked is { } locked
+            && ((later is not null && source.DroppedAt is null) || locked.Mismatch == KeyMismatch.NoKeys)
+        )
+        {
+            throw locked;
+        }
+
+        // Rule out an upload in progress, as a restore does.
+        if (later is not null || part.Found.HasLostTails || source.MayAwaitUpload(listing))
+        {
+            listing = await source.ReadAsync(cancellation);
+            later = listing.FindLaterWrites(time.GetUtcNow());
+        }
+
+        if (part.Databases.TryGetValue(source.Group, out (string Label, ArchivedDatabase Markers) named))
+        {
+            bool isDue =
+                named.Markers.Drop is null && time.GetUtcNow() - named.Markers.CreatedAt > ArchiveHealth.GracePeriod;
+            later ??=
+                isDue && !listing.Histories.Any(static each => each.Restorable.Count > 0)
+                    ? new ArchiveException(ArchiveError.NotFound, "It has no restore point.")
+                    : null;
+            later = later is null
+                ? null
+                : new(later.Error, $"Database {named.Label}: {later.Message}") { Object = later.Object };
+        }
+
+        part.LaterWrites ??= later;
+        EpochTimeline timeline = await EpochTimeline.ReadAsync(source, listing, time.GetUtcNow(), cancellation);
+        foreach (GroupHistory history in listing.Histories.Reverse())
+        {
+            part.Groups.Add((history, await RestorePointRange.ReadAsync(archive, history, timeline, cancellation)));
+        }
     }
 
     private static string Describe(Invocation run, OpenArchive archive, List<Part> parts)
     {
+        bool hasNames = parts.Exists(static part => part.Databases.Count > 0);
         string table = run.Shape.Of(
-            ["cluster", "+group", "+epoch", "moments", "from", "to", ">first entry", ">last entry"],
+            [
+                "cluster",
+                "+group",
+                "+epoch",
+                "moments",
+                "from",
+                "to",
+                ">first entry",
+                ">last entry",
+                .. hasNames ? (string[])["database"] : [],
+            ],
             from part in parts
-            from cells in part.Rows()
+            from cells in part.Rows(hasNames)
             select cells
         );
         if (run.Shape.IsCsv)
@@ -158,10 +203,13 @@ internal static class ArchiveVerb
     private sealed record Part(
         ClusterId Cluster,
         Inventory Found,
-        List<(GroupHistory History, IReadOnlyList<RestorePointRange> Moments)> Groups,
-        ArchiveException? LaterWrites
+        List<(GroupHistory History, IReadOnlyList<RestorePointRange> Moments)> Groups
     )
     {
+        internal ArchiveException? LaterWrites { get; set; }
+
+        internal Dictionary<GroupId, (string Label, ArchivedDatabase Markers)> Databases { get; } = [];
+
         // A missing range before the first restore point is not a gap, because every archive starts somewhere.
         internal bool HasGap =>
             LaterWrites is not null
@@ -173,6 +221,15 @@ internal static class ArchiveVerb
 
         internal IEnumerable<string> Notes()
         {
+            foreach (
+                (string label, ArchivedDatabase each) in Databases.Values.Where(static each =>
+                    each.Markers.Drop is not null
+                )
+            )
+            {
+                yield return $"{label} (--database-id {each.Group.Value}): {ArchivedDatabases.Describe(each)}";
+            }
+
             foreach (ArchiveException damaged in Found.Damaged.Where(each => each.Object != LaterWrites?.Object))
             {
                 yield return damaged.Message;
@@ -192,7 +249,7 @@ internal static class ArchiveVerb
             }
         }
 
-        internal IEnumerable<IReadOnlyList<string>> Rows() =>
+        internal IEnumerable<IReadOnlyList<string>> Rows(bool hasNames) =>
             from history in Groups
             from moments in history.Moments
             select (IReadOnlyList<string>)
@@ -205,6 +262,7 @@ internal static class ArchiveVerb
                     moments.Until is { } until ? RestorePointText.Of(until) : "-",
                     Words.Number(moments.Entries.First.Value),
                     Words.Number(moments.Entries.Last.Value),
+                    .. hasNames ? (string[])[LabelOf(history.History.Group)] : [],
                 ];
 
         internal void Write(Utf8JsonWriter json)
@@ -217,6 +275,17 @@ internal static class ArchiveVerb
             {
                 json.WriteStartObject();
                 json.WriteString("group", history.Group.ToString());
+                if (Databases.GetValueOrDefault(history.Group) is ({ } label, { } markers))
+                {
+                    json.WriteString("database", label);
+                    json.WriteString("databaseId", $"{history.Group.Value}");
+                    json.WriteString("created", RestorePointText.ForScripts(markers.CreatedAt));
+                    json.WriteString(
+                        "dropped",
+                        markers.Drop is { } drop ? RestorePointText.ForScripts(drop.Time) : null
+                    );
+                }
+
                 json.WriteNumber("epoch", history.Epoch.Number);
                 WriteMoments(json, "restorable", all.Where(static moments => moments.IsThere));
                 WriteMoments(json, "missing", all.Where(static moments => !moments.IsThere));
@@ -234,6 +303,12 @@ internal static class ArchiveVerb
             json.WriteString("laterWrites", LaterWrites?.Message);
             json.WriteEndObject();
         }
+
+        private string LabelOf(GroupId group) =>
+            Databases.GetValueOrDefault(group) is ({ } label, { } markers)
+                ? $"{label}{(markers.Drop is null ? "" : " (dropped)")}"
+            : group == GraftNode.DefaultGroup ? Sqlite.DatabaseNames.Default
+            : $"ID {group.Value}";
 
         // The loss of a later tail's entries shows as a gap or as LaterWrites.
         private bool MayPrecedeFirstPoint(ArchiveException damaged) =>

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text;
 using Graft.Archive;
 using Graft.Consensus;
+using Graft.Sqlite;
 
 namespace Graft.Cli;
 
@@ -19,10 +20,11 @@ internal static class ArchiveVerify
                 + "the last 1h",
             HelpName = "time",
         };
+        var all = new Option<bool>("--all") { Description = "Check every database that hasn't been dropped" };
         var verb = new GraftVerb("verify", "Check that the latest restore point can be restored")
         {
             Arguments = { url },
-            Options = { maxAge },
+            Options = { maxAge, all },
             Examples = ["graft archive verify /backups/graft", "graft archive verify /backups/graft --max-age 1h"],
             Remarks =
             [
@@ -37,14 +39,68 @@ internal static class ArchiveVerify
         return verbs.With(verb, async (run, cancellation) =>
         {
             TimeSpan? ageMax = run.Typed.GetValue(maxAge) is { } typed ? ReadAge(typed) : null;
-            DateTimeOffset now = run.Terminal.Time.GetUtcNow();
-            using var scratch = new ScratchDirectory();
+            if (run.Typed.GetValue(all) && (run.DatabaseFlag is not null || input.DatabaseId.Read(run) is not null))
+            {
+                throw Failure.Usage("--all can't be used with --database or --database-id");
+            }
+
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
+            return await ArchiveFailure.CatchAsync(archive, async () =>
+            {
+                GroupSource main = await input.FindClusterAsync(run, archive, cancellation);
+                if (!run.Typed.GetValue(all))
+                {
+                    GroupSource selected = await input.SelectDatabaseAsync(run, archive, main, null, cancellation);
+                    await VerifyAsync(run, archive, selected, ageMax, cancellation);
+                    return 0;
+                }
+
+                List<string> problems = [];
+                var databases = new ArchivedDatabases(archive, main.Cluster);
+                foreach (
+                    (string label, GroupSource source) in (await databases.ListExistingAsync(cancellation)).Prepend(
+                        (DatabaseNames.Default, main)
+                    )
+                )
+                {
+                    try
+                    {
+                        await VerifyAsync(run.ForDatabase(label), archive, source, ageMax, cancellation);
+                    }
+                    catch (FailureException failed)
+                        when (failed.Failure.Code is not (FailureCode.Interrupted or FailureCode.Unreachable))
+                    {
+                        problems.Add($"{label}: {failed.Failure.Message}");
+                    }
+                }
+
+                return problems.Count == 0
+                    ? 0
+                    : throw new FailureException(
+                        new Failure(FailureCode.Findings, $"{Words.Count(problems.Count, "database")} failed the check")
+                        {
+                            Facts = [.. problems],
+                            Hints = ["for details, use --database NAME instead of --all"],
+                        }
+                    );
+            });
+        });
+
+        async Task VerifyAsync(
+            Invocation run,
+            OpenArchive archive,
+            GroupSource source,
+            TimeSpan? ageMax,
+            CancellationToken cancellation
+        )
+        {
+            DateTimeOffset now = run.Terminal.Time.GetUtcNow();
+            string? name = run.Selection.Text;
+            using var scratch = new ScratchDirectory();
             long begun = run.Terminal.Time.GetTimestamp();
             HeartbeatName? heartbeat = null;
             Trial trial = await ArchiveFailure.CatchAsync(archive, async () =>
             {
-                GroupSource source = await input.FindAsync(run, archive, cancellation);
                 source = await input.SelectEpochAsync(run, source, cancellation);
                 source = source with { UploadClock = run.Terminal.Time };
                 heartbeat = ageMax is null ? null : await source.FindHeartbeatAsync(now, cancellation);
@@ -79,12 +135,11 @@ internal static class ArchiveVerify
             }
 
             await run.Terminal.Out.WriteAsync(
-                run.IsJson ? trial.Json()
+                run.IsJson ? trial.Json(name)
                 : run.IsQuiet ? ""
-                : trial.Describe()
+                : $"{(name is null ? "" : $"{name}: ")}{trial.Describe()}"
             );
-            return 0;
-        });
+        }
     }
 
     private static TimeSpan ReadAge(string text) =>
@@ -146,8 +201,13 @@ internal static class ArchiveVerify
             return text.ToString();
         }
 
-        internal string Json() => JsonText.OfKind("ArchiveTrial", json =>
+        internal string Json(string? database) => JsonText.OfKind("ArchiveTrial", json =>
             {
+                if (database is not null)
+                {
+                    json.WriteString("database", database);
+                }
+
                 json.WriteString("cluster", Made.Source.Cluster.ToString());
                 json.WriteNumber("entry", Made.Last.Value);
                 json.WriteString("time", RestorePointText.ForScripts(Made.Time));

@@ -79,6 +79,7 @@ internal static class ForceRemove
                 input,
                 run.Text(url, SettingCatalog.Archive),
                 FindApplication(recovery, directories) ?? recovery.Sources[0],
+                recovery.Sources,
                 directories,
                 cancellation
             );

@@ -7,6 +7,9 @@ namespace Graft.Cli;
 /// <summary><c>graft restore</c>: replaces all of a cluster's data, through the replicated log.</summary>
 internal static class RestoreVerb
 {
+    private const string OtherDatabase =
+        "the target isn't the database that was archived, and may have another owner; --as chooses a new name";
+
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var path = new Argument<string>("file")
@@ -34,6 +37,8 @@ internal static class RestoreVerb
                 "graft restore orders.db --dry-run",
                 "graft restore orders.db",
                 "graft restore s3://acme/graft --before 48214 --to orders.db",
+                "graft restore s3://acme/graft --database shop",
+                "graft restore s3://acme/graft --all",
             ],
             Remarks =
             [
@@ -48,6 +53,8 @@ internal static class RestoreVerb
                 "default. To choose an earlier point, use --before or --at. If the requested",
                 "point can't be restored exactly, the command fails unless you add --allow-older.",
                 "A time after the end of the archive normally selects the latest restore point.",
+                "Restoring a named database from an archive creates it if it doesn't exist, even",
+                "after a drop. --all rebuilds a lost cluster. If it is interrupted, repeat it.",
                 "To restore a backup of a custom state machine, pass an empty data directory to",
                 "--to. Then start the first node of a new cluster with that data directory.",
                 "Under graft run, the application is stopped during the restore. To replace the",
@@ -58,9 +65,16 @@ internal static class RestoreVerb
         };
         archive.AddTo(verb);
         var program = new ProgramRestore(archive, (dryRun, yes, copy, noCopy), ConvertForApplication);
+        var named = new NamedRestore(archive, (dryRun, yes), ReplaceAsync);
+        named.AddTo(verb);
         return verbs.With(verb, async (run, cancellation) =>
         {
             string given = run.Typed.GetValue(path)!;
+            if (await named.TryRunAsync(run, given, cancellation))
+            {
+                return 0;
+            }
+
             if (StateRestore.IsBackup(given))
             {
                 return await StateRestore.RunAsync(
@@ -87,12 +101,27 @@ internal static class RestoreVerb
                 return await archive.WriteAsync(run, given, cancellation);
             }
 
-            await using var connection = new Connection(run);
-            if (await program.TryRunAsync(run, connection, given, cancellation))
+            TreeSelection selection = archive.ReadSelection(run);
+            (run, _) = await ApplicationDatabase.SplitAsync(run, cancellation);
+            if (!run.IsDatabaseSelected || selection.Root is not null)
             {
-                return 0;
+                await using var connection = new Connection(run);
+                if (await program.TryRunAsync(run, connection, given, cancellation))
+                {
+                    return 0;
+                }
             }
 
+            await run.Terminal.Out.WriteAsync(await ReplaceAsync(run, given, item: null, cancellation));
+            return 0;
+        });
+
+        async Task<string> ReplaceAsync(Invocation run, string given, RestoreItem? item, CancellationToken cancellation)
+        {
+            bool isArchive = item is null ? archive.IsArchiveRestore(run, given) : item.Archived is not null;
+            given = isArchive ? given : item?.Path ?? given;
+            string? database = item?.Name ?? run.Selection.Text;
+            await using var connection = new Connection(run);
             using var scratch = new ScratchDirectory();
             bool usesLocalTime = false;
             LocalDatabase? source = null;
@@ -125,6 +154,7 @@ internal static class RestoreVerb
             }
 
             var metadata = MetadataRestore.OfBackup();
+            bool isOther = false;
             if (source is null)
             {
                 bool hasTables = isUnreadable || tables.Count > 0;
@@ -135,11 +165,27 @@ internal static class RestoreVerb
                     isUnreadable,
                     cancellation
                 );
-                target = target with { ForeignKeys = isUnreadable ? null : enforcesKeys };
-                string file = scratch.PathOf("archived.db");
-                (_, metadata) = await archive.ReadAsync(run, given, file, selection: null, target, cancellation);
+                target = target with
+                {
+                    ForeignKeys = isUnreadable ? null : enforcesKeys,
+                    IsCreated = item is { IsCreated: true },
+                };
+                string file = item?.Path ?? scratch.PathOf("archived.db");
+                metadata = item is null
+                    ? (await archive.ReadAsync(run, given, file, selection: null, target, cancellation)).Metadata
+                    : await item.PlanAsync!(target, cancellation);
                 source = Read(file, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out _);
                 File.Delete(file);
+
+                // The name may have a new owner by now.
+                isOther =
+                    item is { IsCreated: false, Archived: { } archived }
+                    && (!item.IsDefault || archived.State is not null)
+                    && target.OriginOf(archived.Source) != target.Cluster;
+            }
+            else if (item is null)
+            {
+                await OtherDatabases.ReportAsync(run, cancellation);
             }
 
             if (
@@ -174,20 +220,25 @@ internal static class RestoreVerb
             RestoreSpace space = await RestoreSpace.CheckAsync(run, connection, source.Bytes, null, cancellation);
             RestoreReport report = metadata.Report;
             string plan =
-                Describe(connection, given, source, tables, bytes, safety)
+                Describe(
+                    $"{(database is null ? "" : $"database {database} of ")}cluster {connection.Client.Cluster}",
+                    given,
+                    source,
+                    tables,
+                    bytes,
+                    safety
+                )
+                + (isOther ? $"  warning: {OtherDatabase}\n" : "")
                 + space.Describe()
                 + report.Describe(isPlan: true);
             if (run.Typed.GetValue(dryRun))
             {
-                await run.Terminal.Out.WriteAsync(
-                    run.IsJson
-                        ? Json("RestorePlan", given, source, tables, safety, report, space, null)
-                        : $"{plan}nothing was changed\n"
-                );
-                return 0;
+                return run.IsJson
+                    ? Json("RestorePlan", database, given, source, tables, safety, report, space, null)
+                    : $"{plan}nothing was changed\n";
             }
 
-            await ConfirmAsync(run, plan, tables, run.Typed.GetValue(yes), cancellation);
+            await ConfirmAsync(run, plan, tables, isOther, run.Typed.GetValue(yes), cancellation);
             if (safety is not null)
             {
                 Backup backup = await Backup.FetchAsync(
@@ -211,15 +262,25 @@ internal static class RestoreVerb
                 await run.Terminal.Error.WriteLineAsync($"warning: {PlainText.Of(warning)}");
             }
 
-            await run.Terminal.Out.WriteAsync(
-                run.IsJson
-                    ? Json("Restored", given, source, isUnreadable ? null : tables, safety, report, null, at, warning)
-                    : $"restored {given} at index {Words.Number(at)}: {source.Summary}\n"
-                        + report.Describe(isPlan: false, run.IsQuiet)
-                        + $"{(safety is null ? "" : $"to undo: {run.Terminal.Name} restore {safety}\n")}"
-            );
-            return 0;
-        });
+            string selector = run.ForDatabase(database).Selection.Suffix;
+            return run.IsJson
+                ? Json(
+                    "Restored",
+                    database,
+                    given,
+                    source,
+                    isUnreadable ? null : tables,
+                    safety,
+                    report,
+                    null,
+                    at,
+                    warning
+                )
+                : $"restored {(database is null ? "" : $"{database} from ")}{given} "
+                    + $"at index {Words.Number(at)}: {source.Summary}\n"
+                    + report.Describe(isPlan: false, run.IsQuiet)
+                    + $"{(safety is null ? "" : $"to undo: {run.Terminal.Name} restore {safety}{selector}\n")}";
+        }
     }
 
     // An application's database file is restored as it is. Only other formats need a conversion.
@@ -390,7 +451,7 @@ internal static class RestoreVerb
                 || text.Contains("database disk image is malformed", StringComparison.OrdinalIgnoreCase)
             );
 
-    private static async Task<(IReadOnlyList<string> Tables, long Bytes, bool EnforcesKeys, ulong Index)> InspectAsync(
+    internal static async Task<(IReadOnlyList<string> Tables, long Bytes, bool EnforcesKeys, ulong Index)> InspectAsync(
         Invocation run,
         Connection connection,
         CancellationToken cancellation
@@ -433,7 +494,7 @@ internal static class RestoreVerb
     }
 
     private static string Describe(
-        Connection connection,
+        string target,
         string path,
         LocalDatabase source,
         IReadOnlyList<string> tables,
@@ -444,8 +505,8 @@ internal static class RestoreVerb
         var text = new StringBuilder();
         text.Append(
             tables.Count == 0
-                ? $"plan: restore into cluster {connection.Client.Cluster}, which has no tables\n"
-                : $"plan: replace ALL data in cluster {connection.Client.Cluster}\n  now    "
+                ? $"plan: restore into {target}, which has no tables\n"
+                : $"plan: replace ALL data in {target}\n  now    "
                     + $"{Words.Count(tables.Count, "table")}, {Words.Bytes(bytes)}: {Abbreviate(tables)}\n"
         );
         text.Append(
@@ -472,11 +533,12 @@ internal static class RestoreVerb
         Invocation run,
         string plan,
         IReadOnlyList<string> tables,
+        bool isOther,
         bool isConfirmed,
         CancellationToken cancellation
     )
     {
-        if (isConfirmed || tables.Count == 0)
+        if (isConfirmed || (tables.Count == 0 && !isOther))
         {
             return;
         }
@@ -487,7 +549,12 @@ internal static class RestoreVerb
             "replace",
             new Failure(FailureCode.Refused, "replacing all data requires confirmation")
             {
-                Facts = [$"the cluster has {Words.Count(tables.Count, "table")}: {Abbreviate(tables)}"],
+                Facts =
+                [
+                    isOther
+                        ? OtherDatabase
+                        : $"the cluster has {Words.Count(tables.Count, "table")}: {Abbreviate(tables)}",
+                ],
                 Outcome = Outcome.NotApplied,
                 Hints = ["add --dry-run to see the plan, or --yes to confirm"],
             },
@@ -497,6 +564,7 @@ internal static class RestoreVerb
 
     private static string Json(
         string kind,
+        string? database,
         string path,
         LocalDatabase source,
         IReadOnlyList<string>? tables,
@@ -507,6 +575,11 @@ internal static class RestoreVerb
         string? warning = null
     ) => JsonText.OfKind(kind, json =>
         {
+            if (database is not null)
+            {
+                json.WriteString("database", database);
+            }
+
             json.WriteString("file", path);
             json.WriteNumber("bytes", source.Bytes);
             json.WriteNumber("tables", source.Tables.Count);

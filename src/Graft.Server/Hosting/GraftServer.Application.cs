@@ -33,5 +33,6 @@ public sealed partial class GraftServer
             {
                 ChangesLibrary = seams.ChangesLibrary,
                 FindDamage = seams.FindDamage,
+                Databases = seams.Databases,
             };
 }

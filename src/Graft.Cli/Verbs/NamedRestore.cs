@@ -1,0 +1,292 @@
+using System.CommandLine;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <summary>The part of <c>graft restore</c> that finds or creates the target of each database.</summary>
+/// <param name="archive">Reads the archive.</param>
+/// <param name="flags">The command's flags.</param>
+/// <param name="replace">Restores into the selected database, and returns the text to print.</param>
+internal sealed class NamedRestore(
+    ArchiveRestore archive,
+    (Option<bool> DryRun, Option<bool> Yes) flags,
+    Func<Invocation, string, RestoreItem?, CancellationToken, Task<string>> replace
+)
+{
+    /// <summary>
+    /// The size limit of a database from its creation until its restore is complete. Tables don't prove completion,
+    /// because an application may create them. The real limit could also be below the size of the data.
+    /// </summary>
+    internal const long UnfinishedLimit = (1L << 42) - 4096;
+
+    private readonly Option<bool> _all = new("--all")
+    {
+        Description = "Restore all databases of an archive, or of a directory from graft backup --all",
+    };
+
+    private readonly Option<string?> _as = new("--as")
+    {
+        Description = "Restore a database from an archive under this name",
+        HelpName = "name",
+    };
+
+    internal void AddTo(GraftVerb verb)
+    {
+        verb.Options.Add(_all);
+        verb.Options.Add(_as);
+    }
+
+    /// <summary>Returns false if the restore creates no database, and reads no named one into a cluster.</summary>
+    internal async Task<bool> TryRunAsync(Invocation run, string given, CancellationToken cancellation)
+    {
+        string? name = run.Typed.GetValue(_as);
+        bool isAll = run.Typed.GetValue(_all);
+        bool isToCluster = !File.Exists(given) && archive.IsArchiveRestore(run, given) && !archive.IsToFile(run);
+        if (name is not null && (isAll || !isToCluster))
+        {
+            throw Failure.Usage("--as requires an archive, and can't be used with --all or --to");
+        }
+
+        if (name is not null && (name.Length == 0 ? "expected a name" : DatabaseNames.FindProblem(name)) is { } problem)
+        {
+            throw Failure.Usage($"--as: {problem}");
+        }
+
+        Invocation root = run.ForDatabase(null);
+        if (isAll)
+        {
+            await RestoreAllAsync(root, given, cancellation);
+            return true;
+        }
+
+        bool isExplicit = name is not null || archive.HasDatabaseId(run);
+        if (!isToCluster || !(isExplicit || run.Database is not null) || archive.ReadSelection(run).Root is not null)
+        {
+            return isExplicit && isToCluster
+                ? throw Failure.Usage("--files can't be used with --as or --database-id")
+                : false;
+        }
+
+        await using var connection = new Connection(root);
+        if (await ProgramTarget.ExistsAsync(root, connection, cancellation))
+        {
+            return name is not null ? throw Failure.Usage("--as doesn't apply to graft run; use --database") : false;
+        }
+
+        IReadOnlyList<DatabaseInfo> present = await DatabaseCalls.ListAsync(run, cancellation);
+        using var scratch = new ScratchDirectory();
+        using OpenArchive open = archive.Open(run, given);
+        RestoreItem item = await archive.ReadOneAsync(run, open, scratch.PathOf("archived.db"), cancellation);
+        item = item with { Name = DatabaseNames.Normalize(name ?? run.Database ?? item.Name) };
+        if (
+            Find(present, item) is { } target
+            && (target.MaxBytes != UnfinishedLimit || run.Typed.GetValue(flags.DryRun))
+        )
+        {
+            await run.Terminal.Out.WriteAsync(await replace(run.ForGroup(target.Id), given, item, cancellation));
+        }
+        else if (await PlanAsync(root, connection, [item], present, cancellation) is not null)
+        {
+            await run.Terminal.Out.WriteAsync(await CreateAsync(run, given, item, cancellation));
+        }
+
+        return true;
+    }
+
+    private static DatabaseInfo? Find(IReadOnlyList<DatabaseInfo> present, RestoreItem item) =>
+        present.FirstOrDefault(each => each.Name == item.Name && each.Phase != DatabasePhase.Dropping);
+
+    // Repeating the creation changes nothing, and succeeds only with the same request ID.
+    private static async Task ThrowIfForeignAsync(Invocation run, RestoreItem item, CancellationToken cancellation)
+    {
+        try
+        {
+            await DatabaseCalls.CreateAsync(run, item.Name, UnfinishedLimit, cancellation, item.Request);
+        }
+        catch (FailureException failed) when (failed.Failure.Code == FailureCode.Refused)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"the cluster already has a database '{item.Name}'")
+                {
+                    Facts = ["it wasn't created by a restore of the same source and restore point"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = ["drop that database, or restore the databases one at a time with --database"],
+                }
+            );
+        }
+    }
+
+    private async Task RestoreAllAsync(Invocation run, string given, CancellationToken cancellation)
+    {
+        archive.CheckFlagsForAll(run);
+        if (!archive.IsArchiveRestore(run, given))
+        {
+            throw Failure.Usage("--all requires an archive, or a directory from graft backup --all");
+        }
+
+        if (archive.ReadDestination(run) is { } path)
+        {
+            await WriteAllAsync(run, given, path, cancellation);
+            return;
+        }
+
+        await using var connection = new Connection(run);
+        if (await ProgramTarget.ExistsAsync(run, connection, cancellation))
+        {
+            throw Failure.Usage("--all doesn't apply to graft run, whose restore includes everything by default");
+        }
+
+        IReadOnlyList<DatabaseInfo> present = await DatabaseCalls.ListAsync(run, cancellation);
+        bool hasTables = (await RestoreVerb.InspectAsync(run, connection, cancellation)).Tables.Count > 0;
+        if (hasTables && !run.Typed.GetValue(flags.Yes) && !run.Typed.GetValue(flags.DryRun))
+        {
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Refused,
+                    "--all is meant for a new cluster, but the default database has tables"
+                )
+                {
+                    Outcome = Outcome.NotApplied,
+                    Hints = ["add --dry-run to see the plan, or --yes to replace them"],
+                }
+            );
+        }
+
+        using var scratch = new ScratchDirectory();
+        using OpenArchive? open = archive.IsDirectoryRestore(run, given) ? null : archive.Open(run, given);
+        RestoreTarget target = await RestoreTarget.QueryAsync(run, connection, hasTables, false, cancellation);
+        List<RestoreItem> items = open is null
+            ? RestoreItem.ReadDirectory(given, run.SqliteLibrary)
+            : await archive.ReadAllAsync(
+                run,
+                open,
+                target,
+                name => scratch.PathOf(name + DatabaseDirectory.Extension),
+                cancellation
+            );
+
+        // The default database comes last, because a repeated restore recognizes the new cluster by it.
+        foreach (RestoreItem item in await PlanAsync(run, connection, items, present, cancellation) ?? [])
+        {
+            try
+            {
+                await run.Terminal.Out.WriteAsync(
+                    await (
+                        item.IsDefault
+                            ? replace(run, given, item, cancellation)
+                            : CreateAsync(run, given, item, cancellation)
+                    )
+                );
+            }
+            catch (FailureException failed)
+            {
+                throw new FailureException(
+                    failed.Failure with
+                    {
+                        Message = $"database {item.Name}: {failed.Failure.Message}",
+                        Outcome = Outcome.None,
+                        Hints =
+                        [
+                            .. failed.Failure.Hints,
+                            "repeat the command with --yes to restore the remaining databases",
+                        ],
+                    }
+                );
+            }
+        }
+    }
+
+    private async Task WriteAllAsync(Invocation run, string url, string path, CancellationToken cancellation)
+    {
+        if (run.Typed.GetValue(flags.DryRun))
+        {
+            throw Failure.Usage("--dry-run and --to can't be used together: --to never changes the cluster");
+        }
+
+        using var directory = new DatabaseDirectory(path);
+        using OpenArchive open = archive.Open(run, url);
+        foreach (RestoreItem item in await archive.ReadAllAsync(run, open, null, directory.PathOf, cancellation))
+        {
+            directory.Add(item.Name, item.Archived!.Database, item.Archived.Last.Value);
+        }
+
+        await directory.CompleteAsync(run);
+    }
+
+    // Checks the names and the disk space. Returns the databases that remain to be restored, or null in a dry run.
+    private async Task<List<RestoreItem>?> PlanAsync(
+        Invocation run,
+        Connection connection,
+        List<RestoreItem> items,
+        IReadOnlyList<DatabaseInfo> present,
+        CancellationToken cancellation
+    )
+    {
+        foreach (RestoreItem item in items.Where(each => !each.IsDefault && Find(present, each) is not null))
+        {
+            await ThrowIfForeignAsync(run, item, cancellation);
+        }
+
+        List<RestoreItem> remaining = items.FindAll(each =>
+            each.IsDefault || Find(present, each) is null or { MaxBytes: UnfinishedLimit }
+        );
+        RestoreSpace space = await RestoreSpace.CheckAsync(
+            run,
+            connection,
+            remaining.Sum(static each => each.Bytes),
+            null,
+            cancellation
+        );
+        if (!run.Typed.GetValue(flags.DryRun))
+        {
+            foreach (RestoreItem item in items.Except(remaining))
+            {
+                run.Inform($"skipping {item.Name}, which is already restored");
+            }
+
+            return remaining;
+        }
+
+        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("DatabasesRestorePlan", json =>
+                {
+                    json.WriteStartArray("databases");
+                    foreach (RestoreItem item in items)
+                    {
+                        json.WriteStartObject();
+                        json.WriteString("name", item.Name);
+                        json.WriteString("action", ActionFor(item));
+                        json.WriteNumber("bytes", item.Bytes);
+                        json.WriteEndObject();
+                    }
+
+                    json.WriteEndArray();
+                    space.Write(json);
+                }) : $"plan: restore {Words.Count(remaining.Count, "database")} into cluster {connection.Client.Cluster}\n" + string.Concat(items.Select(item => $"  {ActionFor(item)} {item.Name}, {Words.Bytes(item.Bytes)}\n")) + $"{space.Describe()}nothing was changed\n");
+        return null;
+
+        string ActionFor(RestoreItem item) =>
+            !remaining.Contains(item) ? "skip"
+            : Find(present, item) is null ? "create"
+            : "replace";
+    }
+
+    private async Task<string> CreateAsync(
+        Invocation run,
+        string given,
+        RestoreItem item,
+        CancellationToken cancellation
+    )
+    {
+        DatabaseInfo created = await DatabaseCalls.CreateAsync(
+            run,
+            item.Name,
+            UnfinishedLimit,
+            cancellation,
+            item.Request
+        );
+        run = run.ForGroup(created.Id);
+        string result = await replace(run, given, item with { IsCreated = true }, cancellation);
+        await DatabaseCalls.SetMaxSizeAsync(run, item.Archived?.State?.MaxBytes ?? 0, cancellation);
+        return result;
+    }
+}
