@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 
 namespace Graft.Server.Tests;
 
-/// <summary>A cluster has one database, so a request for another namespace or database must not reach it.</summary>
+/// <summary>A request with an unknown, malformed or conflicting name must not reach the default database.</summary>
 public sealed class HranaNamespaceTests : IAsyncLifetime
 {
     private const string Pipeline =
@@ -13,13 +13,13 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
     private const string CountTables = "/db/query?q=SELECT%20count(*)%20FROM%20sqlite_schema";
 
     // The base64 values are "north", "default" and a malformed one.
-    private static readonly (string Name, string Value)[][] Others =
+    private static readonly (string Name, string Value)[][] Invalid =
     [
-        [("x-namespace", "north")],
-        [("X-Namespace", "Default")],
+        [("X-Namespace", "../north")],
+        [("X-Graft-Database-Id", "north")],
+        [("X-Graft-Database-Id", "1"), ("x-namespace", "north")],
         [("x-namespace", "")],
         [("x-namespace", "default"), ("x-namespace", "north")],
-        [("x-namespace-bin", "bm9ydGg")],
         [("x-namespace-bin", "bm9ydGg"), ("x-namespace", "default")],
         [("x-namespace-bin", "ZGVmYXVsdA"), ("x-namespace", "north")],
         [("x-namespace-bin", "?")],
@@ -52,13 +52,23 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
 
         foreach ((string path, string body) in requests)
         {
-            foreach ((string, string)[] headers in Others)
+            AssertRejected(await Client.AskAsync(HttpMethod.Post, path, body, headers: ("x-namespace", "north")));
+            AssertRejected(await Client.AskAsync(HttpMethod.Post, path, body, headers: ("x-namespace-bin", "bm9ydGg")));
+            AssertRejected(await Client.PostAsync($"/dev/north{path}", body));
+            foreach ((string, string)[] headers in Invalid)
             {
-                AssertRejected(await Client.AskAsync(HttpMethod.Post, path, body, headers: headers));
+                Assert.Matches("^400 .*database", await Client.AskAsync(HttpMethod.Post, path, body, headers: headers));
+            }
+
+            foreach (
+                string url in (string[])
+                    [$"/dev/{path}", $"/dev/north{path}?database=main", $"{path}?database=main&database=north"]
+            )
+            {
+                Assert.Matches("^400 .*database", await Client.PostAsync(url, body));
             }
         }
 
-        AssertRejected(await Client.PostAsync("/dev/north/v2/pipeline", Pipeline));
         Assert.Contains("\"values\":[[0]]", await Client.GetAsync(CountTables), StringComparison.Ordinal);
     }
 
@@ -77,15 +87,11 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         {
             foreach (string method in route.Methods.Split(", "))
             {
-                Assert.StartsWith(
-                    "400 database 'north' not found",
-                    await Client.AskAsync(new HttpMethod(method), $"{route.Path}?database=north"),
-                    StringComparison.Ordinal
-                );
+                AssertRejected(await Client.AskAsync(new HttpMethod(method), $"{route.Path}?database=north"));
             }
         }
 
-        Assert.Equal(HttpStatusCode.BadRequest, await ConnectAsync("/?database=north"));
+        Assert.Equal(HttpStatusCode.NotFound, await ConnectAsync("/?database=north"));
         Assert.StartsWith("400", await Client.GetAsync($"{CountTables}&database="), StringComparison.Ordinal);
         Assert.StartsWith("200", await Client.GetAsync("/dump?database=:node:"), StringComparison.Ordinal);
     }
@@ -96,6 +102,8 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         (string, string)[] headers =
         [
             ("x-namespace", "default"),
+            ("X-Namespace", "Main"),
+            ("X-Graft-Database-Id", "1"),
             ("x-namespace-bin", "ZGVmYXVsdA"),
             ("x-namespace-bin", "ZGVmYXVsdA=="),
         ];

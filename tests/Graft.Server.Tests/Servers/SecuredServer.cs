@@ -126,10 +126,10 @@ public sealed class SecuredServer : IAsyncLifetime
 
     internal static (string, string) Bearer(string token) => ("Authorization", $"Bearer {token}");
 
-    private static Verifier Hash(int iterations)
+    internal static Verifier Hash(int iterations, string password = Password)
     {
         byte[] salt = RandomNumberGenerator.GetBytes(16);
-        LoginKeys keys = LoginKeys.Of(Password, salt, iterations);
+        LoginKeys keys = LoginKeys.Of(password, salt, iterations);
         return new Verifier(salt, iterations, SHA256.HashData(keys.Client), keys.Server);
     }
 }

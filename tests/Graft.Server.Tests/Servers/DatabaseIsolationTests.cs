@@ -1,0 +1,340 @@
+using System.Globalization;
+using System.Net.WebSockets;
+using System.Reflection;
+using System.Text;
+using System.Text.Json.Nodes;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Sqlite;
+using Graft.Testing;
+using Tenant = Graft.Server.Tests.TenantServer.Tenant;
+
+namespace Graft.Server.Tests;
+
+/// <summary>Tests that nothing of one database is valid in another, on every route and native call.</summary>
+[Trait("Tier", "All")]
+public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<TenantServer>
+{
+    private const string Select = "/db/query?q=SELECT+a+FROM+t";
+    private const string Insert = """["INSERT INTO t VALUES('foreign')"]""";
+
+    private static readonly byte[] Read = new ReadCall(
+        ReadConsistency.Local,
+        SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT a FROM t")]))
+    ).Encode();
+
+    /// <summary>The owner of the credentials or the work, and the database in which they are tried.</summary>
+    public static TheoryData<string, string> Pairs =>
+        new()
+        {
+            { "blog", "shop" },
+            { "dropped", "shop" },
+            { "default", "shop" },
+            { "shop", "default" },
+        };
+
+    private static CancellationToken Over => TestContext.Current.CancellationToken;
+
+    private IEnumerable<(string Method, Route Route)> Protected =>
+        from route in server.Server.Routes.Concat(server.Server.Calls)
+        where route.Needs != RequiredPermission.Nothing || route.Authenticates
+        from method in route.Methods.Split(", ")
+        select (method, route);
+
+    [Theory]
+    [MemberData(nameof(Pairs))]
+    [InlineData("shop", "missing")]
+    public async Task Every_route_refuses_a_foreign_password_and_token(string owner, string target)
+    {
+        Tenant other = server.Tenants[owner];
+        HttpCaller client = server.Cluster.First.Client;
+        foreach (
+            (string, string) login in new[]
+            {
+                SecuredServer.Basic("app", other.Password),
+                SecuredServer.Bearer(other.Token),
+            }
+        )
+        {
+            // This also puts the password into the node's cache.
+            Assert.Matches(
+                owner == "dropped" ? "^401" : $"row of {owner}",
+                await client.AskAsync(HttpMethod.Get, $"/dev/{owner}{Select}", headers: login)
+            );
+            foreach ((string method, Route route) in Protected)
+            {
+                string response = await client.AskAsync(
+                    new HttpMethod(method),
+                    $"/dev/{target}{route.Path}",
+                    headers: login
+                );
+                Assert.True(response.StartsWith("401", StringComparison.Ordinal), $"{method} {route.Path}: {response}");
+            }
+        }
+
+        using ClientWebSocket socket = await OpenSocketAsync(target, other.Token);
+        Assert.Matches("hello_error", await ReceiveAsync(socket));
+    }
+
+    [Theory]
+    [MemberData(nameof(Pairs))]
+    public async Task A_user_of_the_same_name_cannot_continue_foreign_work(string owner, string target)
+    {
+        (Tenant other, Tenant own) = (server.Tenants[owner], server.Tenants[target]);
+        (string post, string tx) = ($"POST /dev/{target}", $"tx={other.Transaction}");
+        (string, string) key = ("Idempotency-Key", $"{other.Session}/1");
+
+        foreach (string path in (string[])["/db/execute", "/db/query", "/db/request", "/api/v1/transactions/commit"])
+        {
+            Assert.Matches("^410", await server.AskAsync($"{post}{path}?{tx}", own.Token, Insert));
+        }
+
+        foreach (string baton in other.Batons)
+        {
+            Assert.Matches(
+                "^410",
+                await server.AskAsync($"{post}/v2/pipeline", own.Token, TenantServer.Pipeline("DELETE FROM t", baton))
+            );
+        }
+
+        Assert.Matches("^409", await server.AskAsync($"{post}/db/execute", own.Token, Insert, key));
+        Assert.Matches(
+            "^409",
+            await server.AskAsync($"{post}/v2/pipeline", own.Token, TenantServer.Pipeline("DELETE FROM t"), key)
+        );
+        Assert.Matches(
+            "^409",
+            await server.AskAsync($"GET /dev/{target}/api/v1/outcome?session={other.Session}&sequence=1", own.Token)
+        );
+
+        await using CallConnection connection = await server.ConnectAsync(Credential.OfToken(own.Token), target);
+        var session = new WriteOptions
+        {
+            Session = ulong.Parse(other.Session, CultureInfo.InvariantCulture),
+            Sequence = 1,
+        };
+        Assert.Equal(
+            RejectReason.SessionExpired,
+            await CallAsync(connection, CallMethod.Write, own.Id, WriteOf("DELETE FROM t", session))
+        );
+        Assert.Contains(
+            $"[[\"row of {target}\"]]",
+            await server.AskAsync($"GET /dev/{target}{Select}", own.Token),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Theory]
+    [MemberData(nameof(Pairs))]
+    public async Task Every_native_call_refuses_a_foreign_user(string owner, string target)
+    {
+        (Tenant other, GroupId group) = (server.Tenants[owner], server.Tenants[target].Id);
+        Credential token = Credential.OfToken(other.Token);
+
+        Assert.Equal(RefusalCode.Unauthorized, await RefusalAsync(Credential.OfUser("app", other.Password), target));
+        Assert.Equal(RefusalCode.Unauthorized, await RefusalAsync(token, target));
+        Assert.Equal(RefusalCode.Unauthorized, await RefusalAsync(token, null, group));
+        Assert.Equal(RefusalCode.Unauthorized, await RefusalAsync(token, "missing"));
+        if (owner == "dropped")
+        {
+            Assert.Equal(HelloRefusal.NoSuchGroup, await RefusalAsync(token, null, other.Id));
+            return;
+        }
+
+        await using CallConnection connection = await server.ConnectAsync(token, owner);
+        List<string> permitted = [];
+        foreach (
+            FieldInfo method in typeof(CallMethod).GetFields(
+                BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic
+            )
+        )
+        {
+            byte[] body = method.Name == nameof(CallMethod.Read) ? Read : WriteOf("DELETE FROM t");
+            if (await CallAsync(connection, (ushort)method.GetValue(null)!, group, body) != RejectReason.Unauthorized)
+            {
+                permitted.Add(method.Name);
+            }
+        }
+
+        Assert.Equal(owner == "blog" ? [] : ["Describe", "Ready", "ListMembers"], permitted);
+        Assert.Null(await CallAsync(connection, CallMethod.Read, other.Id, Read));
+    }
+
+    [Fact]
+    public async Task A_tenant_cannot_administer_and_learns_nothing_about_other_databases()
+    {
+        string others = $"blog|row of default|{server.Tenants["blog"].Id.Value}|{server.Tenants["blog"].Id}";
+        foreach ((string method, Route route) in Protected)
+        {
+            bool isRefused = route.IsClusterWide || route.NeedsOf(method) == RequiredPermission.Administrator;
+            if (isRefused || method == "GET")
+            {
+                string response = await server.AskAsync($"{method} /dev/shop{route.Path}", server.Shop.Token);
+                Assert.Matches(isRefused ? "^403" : "^[24]", response + route.Path);
+                Assert.DoesNotMatch(others, response);
+            }
+        }
+
+        Assert.Matches(
+            "^400 a named database can't have",
+            await server.AskAsync(
+                "POST /dev/shop/api/v1/users",
+                server.Root,
+                """{"name":"app","permissions":["admin"]}"""
+            )
+        );
+    }
+
+    [Fact]
+    public async Task An_administrator_reaches_a_database_until_the_permission_is_revoked()
+    {
+        await server.Cluster.SetAsync("ada", "admin");
+        string token = await server.Cluster.AddTokenAsync("ada");
+        await using CallConnection selected = await server.ConnectAsync(Credential.OfToken(token), "shop");
+        await using CallConnection plain = await server.ConnectAsync(Credential.OfToken(token), null);
+
+        // The database's own user of that name has no permissions, which must not limit the administrator's token.
+        await server.ReadAsync("POST /dev/shop/api/v1/users", token, """{"name":"ada"}""");
+        await server.ReadAsync("POST /dev/shop/db/execute", token, """["UPDATE t SET a = a"]""");
+        await server.ReadAsync($"GET /dev/shop{Select}", token);
+        await server.ReadAsync("GET /dev/shop/api/v1/timeline", token);
+        Assert.Matches(
+            "^401",
+            await server.Cluster.First.Client.AskAsync(
+                HttpMethod.Get,
+                $"/dev/shop{Select}",
+                headers: SecuredServer.Basic("ada")
+            )
+        );
+        Assert.Matches(
+            "row of blog",
+            await server.Cluster.First.Client.AskAsync(
+                HttpMethod.Get,
+                $"/dev/blog{Select}",
+                headers: SecuredServer.Basic("ada")
+            )
+        );
+        Assert.Matches("^404", await server.AskAsync($"GET /dev/missing{Select}", token));
+        Assert.Equal(HelloRefusal.NoSuchGroup, await RefusalAsync(Credential.OfToken(token), "missing"));
+        Assert.Null(await CallAsync(selected, CallMethod.Read, server.Shop.Id, Read));
+        Assert.Null(await CallAsync(plain, CallMethod.Read, server.Shop.Id, Read));
+        Assert.Equal(
+            RejectReason.Unauthorized,
+            await CallAsync(selected, CallMethod.Read, GraftNode.DefaultGroup, Read)
+        );
+
+        await server.Cluster.SetAsync("ada", "read", "write");
+
+        Assert.Matches("^401", await server.AskAsync($"GET /dev/shop{Select}", token));
+        Assert.Equal(RejectReason.Unauthorized, await CallAsync(plain, CallMethod.Read, server.Shop.Id, Read));
+    }
+
+    [Fact]
+    public async Task Each_selector_reaches_the_database_and_an_index_is_valid_only_there()
+    {
+        (Tenant shop, ulong dropped) = (server.Shop, server.Tenants["dropped"].Id.Value);
+        foreach (
+            (string, string) header in new[]
+            {
+                ("x-namespace", "Shop"),
+                ("x-namespace-bin", "c2hvcA=="),
+                ("X-Graft-Database-Id", $"{shop.Id.Value}"),
+            }
+        )
+        {
+            Assert.Matches("row of shop", await server.AskAsync($"GET {Select}", shop.Token, null, header));
+            Assert.Matches(
+                "^400 .*two databases",
+                await server.AskAsync($"GET /dev/blog{Select}", server.Root, null, header)
+            );
+        }
+
+        foreach (
+            (string index, string level) in new[] { ($"{shop.Id.Value}.1", "at_least"), ("999999", "linearizable") }
+        )
+        {
+            using HttpResponseMessage read = await server.Cluster.First.Client.SendAsync(
+                HttpMethod.Get,
+                $"{Select}&database=shop&min_index={index}",
+                headers: SecuredServer.Bearer(shop.Token)
+            );
+            Assert.Equal(level, HttpCaller.Header(read, "X-Graft-Level"));
+            Assert.Matches($"^{shop.Id.Value}[.][0-9]+$", HttpCaller.Header(read, "X-Graft-Index"));
+        }
+
+        Assert.Matches("^410", await server.AskAsync($"GET /dev/shop{Select}&min_index={dropped}.1", shop.Token));
+        Assert.Matches("^410", await server.AskAsync($"GET {Select}&min_index={shop.Id.Value}.1", server.Root));
+        Assert.Matches("^410", await server.AskAsync($"GET /dev/shop{Select}&database_id={dropped}", server.Root));
+    }
+
+    [Fact]
+    public async Task A_drop_closes_sockets_and_a_repeated_creation_is_recognized()
+    {
+        const string Create = """{"name":"news","max_size":"5MiB","request_id":"one"}""";
+        JsonNode created = await server.ReadAsync("POST /api/v1/databases", server.Root, Create);
+        using ClientWebSocket socket = await OpenSocketAsync("news", server.Root);
+        Assert.Matches("hello_ok", await ReceiveAsync(socket));
+        (string Request, string? Body, string Expected)[] steps =
+        [
+            ("POST /api/v1/databases", Create, $"^200.*{created["id"]}"),
+            ("POST /api/v1/databases", """{"name":"NEWS"}""", "^409"),
+            ("POST /api/v1/databases", """{"name":"v2"}""", "^400"),
+            ("POST /api/v1/databases", """{"name":"other","max_size":-1}""", "^400 max_size"),
+            ("POST /v1/namespaces/news/create", "{}", "^400.*already exists"),
+            ("POST /v1/namespaces/other/create", """{"jwt_key":"key"}""", "^400.*jwt_key"),
+            ("POST /v1/namespaces/news/fork/other", "{}", "^404"),
+            ("DELETE /v1/namespaces/news", """{"keep_backup":false}""", "^400"),
+            ("DELETE /v1/namespaces/default", null, "^400"),
+            ("DELETE /v1/namespaces/news", null, "^200"),
+            ("DELETE /v1/namespaces/news", null, "^404"),
+            ("POST /v1/namespaces/news/create", """{"max_db_size":"7.0 MB","dump_url":null}""", "^200"),
+            ($"DELETE /api/v1/databases?id={created["id"]}", null, "^404"),
+            ("GET /api/v1/databases", null, "\"max_size\":7000000"),
+        ];
+
+        foreach ((string request, string? body, string expected) in steps)
+        {
+            Assert.Matches(expected, await server.AskAsync(request, server.Root, body) + request);
+        }
+
+        Assert.Equal("the database was dropped", await ReceiveAsync(socket));
+    }
+
+    private static byte[] WriteOf(string sql, WriteOptions options = default) =>
+        new WriteCall(WriteForm.Command, options, SqlWire.Encode(new SqlRequest([new SqlStatement(sql)]))).Encode();
+
+    // Returns null on success.
+    private static async Task<RejectReason?> CallAsync(
+        CallConnection connection,
+        ushort method,
+        GroupId group,
+        byte[] body
+    )
+    {
+        CallReply reply = await connection.CallAsync(method, group, body, HangLimit.Duration, Over);
+        return reply.Status == ReplyStatus.Done ? null
+            : FailureReply.TryRead(reply.Body.Span, out FailureReply failure) ? failure.Reason
+            : RejectReason.None;
+    }
+
+    private static async Task<string> ReceiveAsync(ClientWebSocket socket)
+    {
+        byte[] buffer = new byte[1024];
+        WebSocketReceiveResult received = await socket.ReceiveAsync(buffer, Over);
+        return received.CloseStatusDescription ?? Encoding.UTF8.GetString(buffer, 0, received.Count);
+    }
+
+    private async Task<RefusalCode> RefusalAsync(Credential credential, string? name, GroupId? group = null) =>
+        (await Assert.ThrowsAsync<HelloRefusedException>(() => server.ConnectAsync(credential, name, group).AsTask()))
+            .Refusal
+            .Code;
+
+    private async Task<ClientWebSocket> OpenSocketAsync(string database, string token)
+    {
+        var socket = new ClientWebSocket();
+        await socket.ConnectAsync(new Uri($"ws://{server.Server.Address}/dev/{database}"), Over);
+        byte[] hello = Encoding.UTF8.GetBytes($$"""{"type":"hello","jwt":"{{token}}"}""");
+        await socket.SendAsync(hello, WebSocketMessageType.Text, endOfMessage: true, Over);
+        return socket;
+    }
+}
