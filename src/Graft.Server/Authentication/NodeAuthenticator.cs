@@ -185,9 +185,13 @@ internal sealed class NodeAuthenticator(
                 : secrets.AllowsAnonymous ? AccessRules.Optional
                 : AccessRules.Required
         );
-        AccountToken? token = (Host?.Machines.Select(static each => each.Accounts) ?? [accounts()])
-            .Select(each => Tokens.FindFirstToExpire(each, time.GetUtcNow()))
-            .MinBy(static each => each?.Expires);
+        (AccountToken? token, string? database) = (Host?.Machines ?? [])
+            .Where(static each => each.IsNamed)
+            .Select(static each => (each.Accounts, each.State?.Name))
+            .Prepend((Accounts: accounts(), Name: null))
+            .Select(each => (Token: Tokens.FindFirstToExpire(each.Accounts, time.GetUtcNow()), each.Name))
+            .MinBy(static each => each.Token?.Expires ?? DateTimeOffset.MaxValue);
+        vitals = AccessRules.TokenDatabase.Set(vitals, database);
         Tokens.Save();
         return AccessRules.TokenExpires.Set(AccessRules.TokenId.Set(vitals, token?.Id), token?.Expires);
     }
@@ -299,6 +303,11 @@ internal sealed class NodeAuthenticator(
 
     public string? DescribeForAudit(ReadOnlyMemory<byte> command) =>
         SharesReaders ? AuditedCommands.Describe(command) : null;
+
+    public string? DescribeDatabaseCall(ReadOnlySpan<byte> body) =>
+        DatabaseCall.TryRead(body) is not { } call ? null
+        : call.Operation == DatabaseOperation.Create ? $"create database {LogText.Quote(call.Name)}"
+        : $"drop database {LogText.Quote(Host?.Find(new GroupId(call.Group))?.Name ?? call.Name)}";
 
     public bool IsRejection(ReadOnlyMemory<byte> result) => AuditedCommands.IsRejection(result);
 

@@ -25,6 +25,9 @@ internal interface IAuditingGuard : INodeGuard
     /// <summary>Returns the <see cref="AuditEvent.Action"/> of a command, or null for an ordinary write.</summary>
     string? DescribeForAudit(ReadOnlyMemory<byte> command);
 
+    /// <summary>Returns the <see cref="AuditEvent.Action"/> of a <see cref="CallMethod.Databases"/> call.</summary>
+    string? DescribeDatabaseCall(ReadOnlySpan<byte> body);
+
     /// <summary>Returns whether the state machine rejected an administrative command, given its result.</summary>
     bool IsRejection(ReadOnlyMemory<byte> result);
 }

@@ -15,6 +15,7 @@ internal static class AccessRules
 
     /// <summary>The ID of the token that expires first, among those that clients use at the node.</summary>
     internal static readonly Fact TokenId = new("token-id");
+    internal static readonly Fact TokenDatabase = new("token-database");
     internal static readonly Fact TokenExpires = new("token-expires");
 
     internal static readonly ConditionKind Open = new(
@@ -82,11 +83,12 @@ internal static class AccessRules
             && expires - now < TokenNotice
         )
         {
+            string database = TokenDatabase.Text(first) is { Length: > 0 } name ? $" --database {name}" : "";
             yield return Token.Warning(
                 $"a client uses the token {TokenId.Text(first)}, "
                     + $"which {(expires > now ? "expires" : "expired")} at {expires:u}",
                 "give the client a new token, and revoke this one",
-                $"graft token list{cluster.CommandSuffix}"
+                $"graft token list{database}{cluster.CommandSuffix}"
             );
         }
     }

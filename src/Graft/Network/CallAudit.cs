@@ -24,11 +24,15 @@ internal sealed class CallAudit(NodeRuntime runtime, IAuditingGuard? guard)
 
                 // The node that received a request from the client logs it.
                 _ when caller.Node is not null => null,
+                CallMethod.Databases => guard?.DescribeDatabaseCall(request.Body.Span),
                 CallMethod.Transfer when TransferCall.TryRead(request.Body.Span, out TransferCall transfer) =>
                     AuditEvent.DescribeTransfer(request.Group, transfer.Target),
                 CallMethod.Write when WriteCall.TryRead(request.Body, out WriteCall write) => write.Form switch
                 {
-                    WriteForm.Command => guard?.DescribeForAudit(write.Command),
+                    WriteForm.Command when guard?.DescribeForAudit(write.Command) is { } command =>
+                        runtime.Registry.Find(request.Group) is { } named
+                            ? $"{command} in database {named.Name}"
+                            : command,
                     WriteForm.Announce => $"change a member's address in {request.Group}",
                     WriteForm.CreateGroup => "create a group",
                     WriteForm.DeleteGroup => "delete a group",
@@ -83,6 +87,7 @@ internal sealed class CallAudit(NodeRuntime runtime, IAuditingGuard? guard)
                 when TransferReply.TryRead(ResultOf(reply).Span, out TransferResult transfer)
                     && transfer.Outcome != TransferOutcome.Succeeded => AuditEvent.Rejected,
             (_, CallMethod.Write) when guard?.IsRejection(ResultOf(reply)) == true => AuditEvent.Rejected,
+            (_, CallMethod.Databases) when ResultOf(reply).Span is [0] => AuditEvent.Rejected,
             _ => AuditEvent.Succeeded,
         };
 

@@ -41,6 +41,38 @@ public sealed class WebhookTests
     }
 
     [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_named_database_has_its_own_queue_webhooks_and_streams_until_it_is_dropped()
+    {
+        await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();
+        await using SqliteServer server = await StartAsync(static options => options.WebhookHosts.Add("127.0.0.1"));
+        await CreateAsync();
+        await PostAsync("/dev/shop/api/v1/webhooks", $$"""{"name":"hook","url":"{{receiver.Url}}"}""");
+        using Subscriber subscriber = await Subscriber.OpenAsync(server, "database=shop");
+
+        await ExecuteAsync(server, "INSERT INTO t VALUES (1, 'of default')");
+        await PostAsync("/dev/shop/db/execute?queue&wait", """["INSERT INTO t VALUES ('of shop')"]""");
+
+        Assert.Matches("of shop", (await receiver.NextAsync()).Body);
+        Assert.Matches("of shop", (await subscriber.TakeAsync(1))[0]);
+        JsonNode position = (await subscriber.NextAsync())!["position"]!;
+        Assert.Matches("^200", await server.Client.AskAsync(HttpMethod.Delete, "/v1/namespaces/shop"));
+        Assert.Matches("database_dropped", (await subscriber.TakeAsync(1))[0]);
+        await CreateAsync();
+        Assert.Matches("^410", await server.Client.GetAsync($"/dev/shop/api/v1/changes?from={position}"));
+
+        async Task CreateAsync()
+        {
+            await PostAsync("/v1/namespaces/shop/create", "");
+            await PostAsync("/dev/shop/db/execute", """["CREATE TABLE t(v)"]""");
+            await PostAsync("/dev/shop/api/v1/settings", """{"changes":true}""");
+        }
+
+        async Task PostAsync(string path, string body) =>
+            Assert.Matches("^200", await server.Client.PostAsync(path, body));
+    }
+
+    [Fact]
     public async Task A_failed_message_is_repeated_unchanged_with_backoff_and_no_redirect_is_followed()
     {
         await using WebhookReceiver receiver = await WebhookReceiver.StartAsync();

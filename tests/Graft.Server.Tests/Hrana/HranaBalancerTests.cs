@@ -85,6 +85,33 @@ public sealed class HranaBalancerTests : IAsyncLifetime
         Assert.Equal("4", await AskAsync("SELECT count(*) FROM t"));
     }
 
+    [Fact]
+    public async Task A_relayed_transaction_stays_in_its_database_and_delays_the_stop_of_its_node()
+    {
+        await Poll.UntilAsync(() =>
+            _servers[0].Server.Node.Group().Members.Members.ToArray().Count(static each => each.IsVoter) == 3
+        );
+        Assert.Matches("^200", await _servers[1].Client.PostAsync("/v1/namespaces/shop/create?timeout=1m"));
+        _options[2].DrainTimeout = HangLimit.Duration;
+        await SendAsync(2, "BEGIN");
+        await SendAsync(0, "CREATE TABLE t AS SELECT 7");
+
+        Task stopping = _servers[2].Server.DisposeAsync().AsTask();
+        await SendAsync(1, "COMMIT");
+        await stopping;
+
+        await SendAsync(0, "SELECT * FROM t");
+        Assert.Matches("no such table", await _servers[0].Client.PostAsync("/db/query", """["SELECT * FROM t"]"""));
+
+        async Task SendAsync(int node, string sql)
+        {
+            string response = await _servers[node]
+                .Client.PostAsync("/v2/pipeline?database=shop", Pipeline(sql, _baton));
+            Assert.Matches("^200 .*\"type\":\"ok\"", response);
+            _baton = (string?)JsonNode.Parse(response[4..])!["baton"];
+        }
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(1)]

@@ -300,6 +300,75 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
         Assert.Equal("the database was dropped", await ReceiveAsync(socket));
     }
 
+    [Fact]
+    public async Task A_native_call_finds_a_transaction_only_in_its_database()
+    {
+        string name = (string)
+            (await server.ReadAsync("POST /dev/shop/api/v1/transactions", server.Shop.Token))["transaction"]!;
+        ulong id = Convert.ToUInt64(name.Split('-')[1], 16);
+        byte[] end = new ReadCall(
+            ReadConsistency.Local,
+            new RemoteCall(RemoteCallKind.End, server.Server.Node.Id.Value, id, 1, default).Encode()
+        ).Encode();
+
+        foreach (string database in (string[])["default", "blog", "shop"])
+        {
+            Tenant tenant = server.Tenants[database];
+            await using CallConnection connection = await server.ConnectAsync(
+                Credential.OfToken(tenant.Token),
+                database
+            );
+            Assert.Null(await CallAsync(connection, CallMethod.Read, tenant.Id, end));
+            Assert.Matches(
+                database == "shop" ? "^4" : "row of shop",
+                await server.AskAsync($"GET /dev/shop{Select}&tx={name}", server.Shop.Token)
+            );
+        }
+    }
+
+    [Fact]
+    public async Task A_tenants_health_report_names_no_other_database()
+    {
+        JsonNode expiring = await server.ReadAsync(
+            "POST /dev/blog/api/v1/tokens",
+            server.Root,
+            """{"user":"app","lifetime":"24h"}"""
+        );
+        await server.ReadAsync($"GET /dev/blog{Select}", (string)expiring["token"]!);
+
+        foreach (string database in (string[])["default", "shop"])
+        {
+            Tenant tenant = server.Tenants[database];
+            await using CallConnection connection = await server.ConnectAsync(
+                Credential.OfToken(tenant.Token),
+                database
+            );
+            CallReply reply = await connection.CallAsync(
+                CallMethod.Vitals,
+                tenant.Id,
+                default,
+                HangLimit.Duration,
+                Over
+            );
+            Assert.Equal(ReplyStatus.Done, reply.Status);
+            Assert.Equal(database == "default", reply.Body.Span.IndexOf("blog"u8) >= 0);
+        }
+    }
+
+    [Fact]
+    public async Task Without_a_secret_an_account_in_any_database_turns_logins_on_for_all()
+    {
+        await using SqliteServer open = await SqliteServer.StartAsync();
+        Assert.Matches("^200", await open.Client.PostAsync("/v1/namespaces/shop/create"));
+        HostedDatabase shop = open.Server.Databases!.Find("shop")!;
+        var user = new AccountChange.Put(shop.Machine.Accounts.Revision, "app", AccountRights.None, null);
+
+        await shop.Group.WriteAsync(SqlWire.Encode(user), default, Over);
+
+        Assert.Matches("^401", await open.Client.AskAsync(HttpMethod.Delete, "/v1/namespaces/shop"));
+        Assert.Matches("^401", await open.Client.GetAsync($"/dev/shop{Select}"));
+    }
+
     private static byte[] WriteOf(string sql, WriteOptions options = default) =>
         new WriteCall(WriteForm.Command, options, SqlWire.Encode(new SqlRequest([new SqlStatement(sql)]))).Encode();
 
