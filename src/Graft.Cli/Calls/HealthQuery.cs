@@ -115,6 +115,11 @@ internal static class HealthQuery
                 groups = await OtherGroups.QueryAsync(run, view, cancellation);
             }
 
+            if (groups is { IsListed: true })
+            {
+                groups = groups with { FindName = await GroupLabels.TryQueryAsync(run, groups.Ids, cancellation) };
+            }
+
             return groups is null
                 ? vitals with
                 {

@@ -42,6 +42,7 @@ internal static class ClusterHealth
         return facts with
         {
             Others = vitals.Groups.Led.Count + vitals.Groups.Leaderless.Count == 0 ? [] : ListOthers(),
+            FindGroupName = vitals.Groups.FindName,
             WhyGroupsUnknown = vitals.WhyGroupsUnknown,
         };
 

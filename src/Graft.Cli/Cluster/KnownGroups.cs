@@ -9,7 +9,7 @@ internal sealed record KnownGroups
     /// <summary>The groups other than the default group, or null if no full member listed them.</summary>
     internal List<GroupId>? Groups { get; private init; }
 
-    /// <summary>Whether the nodes are servers, which manage their groups themselves.</summary>
+    /// <summary>Whether the nodes are servers that have no groups but those that they manage themselves.</summary>
     internal bool IsManaged { get; private init; }
 
     /// <summary>Whether full members were queried, and all of them are too old to list groups.</summary>

@@ -21,10 +21,15 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     private static readonly TimeSpan SettlingTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Whether a node listed the application's groups, even if there were none. False for servers, which manage their
-    /// groups themselves, and for older nodes.
+    /// Whether a node listed the application's groups, even if there were none. False for servers without named
+    /// databases, and for older nodes.
     /// </summary>
     internal bool IsListed { get; init; }
+
+    /// <inheritdoc cref="ClusterFacts.FindGroupName"/>
+    internal Func<GroupId, string?>? FindName { get; init; }
+
+    internal IEnumerable<GroupId> Ids => Leaderless.Concat(Led.Select(static row => row.Id));
 
     /// <summary>Adds the nodes that belong only to other groups to the default group's members.</summary>
     internal MembersView WithAllMembers(MembersView view) =>

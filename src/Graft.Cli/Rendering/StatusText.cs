@@ -23,6 +23,11 @@ internal static class StatusText
         string positions =
             $"term {view.Term.Value}   index {Words.Number((vitals.Pages ?? view).Last.Value)}   membership index "
             + $"{Words.Number(view.Index.Value)}\n";
+        if (vitals.Groups.IsListed && vitals.Groups.Ids.Count(GroupNames.IsAssigned) is > 0 and int named)
+        {
+            positions += $"{Words.Count(named, "named database")} (graft database list)\n";
+        }
+
         HealthReport health = ClusterHealth.Of(view, vitals, commandSuffix);
         string scope =
             health.Conditions.FirstOrDefault(static each => each.Kind == EvidenceRules.Gap)?.Summary is { } gap

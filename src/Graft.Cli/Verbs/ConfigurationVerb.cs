@@ -46,7 +46,11 @@ internal static class ConfigurationVerb
                 .All.Where(static each => each.Use.HasFlag(SettingUse.Nodes))
                 .Select(static each => $"{each.Key}="),
         ]);
-        setting.CompletionSources.Add($"{DropTableCascade.Key}=", $"{ClusterChangeRetention.Key}=");
+        setting.CompletionSources.Add(
+            $"{DropTableCascade.Key}=",
+            $"{ClusterChangeRetention.Key}=",
+            $"{MaxSizeSetting.Key}="
+        );
         setting.CompletionSources.Add([.. DurationKeys.Select(static key => $"{key}=")]);
         var dryRun = new Option<bool>("--dry-run")
         {
@@ -81,6 +85,8 @@ internal static class ConfigurationVerb
                 "With changes=on, the cluster retains row changes, by default for 24 hours and up",
                 "to 1 GiB. Setting changes=off discards the retained changes. See graft help",
                 "row-changes.",
+                "With --database, max-size=5GiB limits the size of that named database, and",
+                "max-size=off removes the limit.",
                 .. ClusterSetting.All.SelectMany(static each => Words.Wrap(each.Describe(each.Key), HelpText.Width)),
                 "All other settings are specific to each node and are read at startup, so you can",
                 "correct them even if the cluster has no quorum. To change such a setting,",
@@ -123,6 +129,11 @@ internal static class ConfigurationVerb
                 return ClusterChangeRetention.SetAsync(run, connection, limits, cancellation);
             }
 
+            if (parts is [MaxSizeSetting.Key, var size])
+            {
+                return MaxSizeSetting.SetAsync(run, size, cancellation);
+            }
+
             if (parts is [_, var duration] && ClusterSetting.Find(parts[0]) is { } replicated)
             {
                 return ClusterSettingCalls.SetAsync(run, connection, replicated, duration, cancellation);
@@ -146,6 +157,7 @@ internal static class ConfigurationVerb
                                     .All.Where(static each => each.Use.HasFlag(SettingUse.Nodes))
                                     .Select(static each => each.Key)
                                     .Append(DropTableCascade.Key)
+                                    .Append(MaxSizeSetting.Key)
                                     .Append(ClusterChangeRetention.Key)
                                     .Concat(DurationKeys)
                             )
@@ -186,7 +198,8 @@ internal static class ConfigurationVerb
                 leader?.DropTableCascade,
                 leader?.ReplicatesEffects,
                 ClusterChangeRetention.Of(leader),
-                ClusterSettingCalls.Of(leader)
+                ClusterSettingCalls.Of(leader),
+                DatabaseRules.MaxBytes.Number(leader)
             )
         );
         return 0;
@@ -199,7 +212,8 @@ internal static class ConfigurationVerb
         bool? dropTableCascade = null,
         bool? replicatesEffects = null,
         ChangeRetention? changes = null,
-        ClusterSettings? settings = null
+        ClusterSettings? settings = null,
+        long? maxBytes = null
     ) =>
         JsonText.Of(
             json =>
@@ -244,6 +258,11 @@ internal static class ConfigurationVerb
                         ),
                         ClusterSetting.Format(settings![each])
                     );
+                }
+
+                if (maxBytes is { } limit)
+                {
+                    json.WriteString("MaxSize", MaxSizeSetting.Format(limit));
                 }
 
                 if (changes is not null)

@@ -295,7 +295,7 @@ internal static class ForceRemove
             lines.AddRange(
                 from source in recovery.Sources.Skip(1)
                 group source.Group by source.Node into groups
-                select $"{MemberText.Groups([.. groups])}: recovered from {groups.Key}"
+                select $"{Name(recovery, [.. groups])}: recovered from {groups.Key}"
             );
         }
 
@@ -303,13 +303,13 @@ internal static class ForceRemove
             from source in recovery.Sources.Skip(1)
             where source.WhyNot is not null
             group source.Group by (source.Node, source.WhyNot) into groups
-            select $"note: {groups.Key.Node} in {MemberText.Groups([.. groups])}: {groups.Key.WhyNot}"
+            select $"note: {groups.Key.Node} in {Name(recovery, [.. groups])}: {groups.Key.WhyNot}"
         );
         lines.AddRange(
             from each in recovery.Groups
             from copy in each.Members.Except(each.Followers)
             group each.Id by copy.State.Node into groups
-            select $"note: {groups.Key} is ahead in {MemberText.Groups([.. groups])} and can't rejoin: "
+            select $"note: {groups.Key} is ahead in {Name(recovery, [.. groups])} and can't rejoin: "
                 + "replace it with a new node"
         );
         if (!recovery.UnregisteredGroups.IsEmpty)
@@ -324,10 +324,13 @@ internal static class ForceRemove
         return string.Concat(lines.Concat(DescribeLostGroups(recovery)).Select(static line => $"  {line}\n"));
     }
 
+    private static string Name(RecoveryPlan recovery, IReadOnlyCollection<GroupId> groups) =>
+        MemberText.Groups(groups, id => recovery.Names.Find(id)?.Name);
+
     private static string[] DescribeLostGroups(RecoveryPlan recovery) =>
         recovery.LostGroups.IsEmpty
             ? []
-            : [$"{MemberText.Groups(recovery.LostGroups)} can't be recovered: no survivor has the data"];
+            : [$"{Name(recovery, recovery.LostGroups)} can't be recovered: no survivor has the data"];
 
     private static void WriteJson(
         Utf8JsonWriter json,

@@ -66,6 +66,7 @@ internal static class LeaderVerb
                     cancellation
                 );
                 view = await connection.ListMembersAsync(cancellation);
+                await GroupLabels.ReportOmittedAsync(run, run.Seeds.Addresses[0], cancellation);
             }
 
             MemberView? leader = view.Find(view.Leader);

@@ -115,7 +115,8 @@ internal static class MemberChange
             request,
             cancellation
         );
-        string names = MemberText.Groups([.. others.Planned.Select(static each => each.Group)]);
+        Func<GroupId, string?>? findName = await GroupLabels.TryQueryAsync(run, groups.Ids, cancellation);
+        string names = MemberText.Groups([.. others.Planned.Select(static each => each.Group)], findName);
         string scope =
             others.Planned.Count == 0 ? summary
             : skipsDefault ? $"{summary} in {names}"
@@ -139,7 +140,7 @@ internal static class MemberChange
             );
             if (others.Unplanned.Count > 0)
             {
-                run.Inform($"the plan omits {MemberText.Groups(others.Unplanned)}: no leader responded");
+                run.Inform($"the plan omits {MemberText.Groups(others.Unplanned, findName)}: no leader responded");
                 return (int)FailureCode.Incomplete;
             }
 

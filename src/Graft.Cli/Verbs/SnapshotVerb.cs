@@ -29,7 +29,7 @@ internal static class SnapshotVerb
                     using (response)
                     {
                         string? index = response.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
-                            ? values.First()
+                            ? values.First().Split('.')[^1]
                             : null;
                         await run.Terminal.Out.WriteAsync(
                             run.IsJson ? JsonText.OfKind("Snapshot", json =>
@@ -45,6 +45,7 @@ internal static class SnapshotVerb
                             : $"{http.Node} has a snapshot at index "
                                 + $"{Words.Number(ulong.Parse(index, CultureInfo.InvariantCulture))}\n"
                         );
+                        await GroupLabels.ReportOmittedAsync(run, http.Node, cancellation);
                         return 0;
                     }
                 }

@@ -234,7 +234,7 @@ internal sealed class DatabasesApi(ClusterView cluster)
     }
 
     // libSQL also accepts a space before the unit, and units without the B.
-    private static long SizeOf(JsonProperty field) =>
+    internal static long SizeOf(JsonProperty field) =>
         ByteSizes.Parse($"{field.Value.ToString().Replace(" ", "", StringComparison.Ordinal).TrimEnd('B', 'b')}B")
         ?? throw new RequestRefusedException($"{field.Name} must be a number of bytes, or a size such as \"5GiB\"");
 

@@ -44,7 +44,7 @@ internal sealed class FileApi(
     /// <summary>Counts a download as the last backup, now that the client has stored and verified the file.</summary>
     internal async Task ConfirmBackupAsync(RequestContext exchange)
     {
-        bool isCounted = vitals.ConfirmBackup(exchange.Parameters.Find("confirm") ?? "");
+        bool isCounted = vitals.ConfirmBackup(cluster.Group.Id, exchange.Parameters.Find("confirm") ?? "");
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, new JsonObject { ["counted"] = isCounted }));
     }
 
@@ -114,7 +114,7 @@ internal sealed class FileApi(
 
         if (isComplete)
         {
-            vitals.RecordDownload(parameters.Find("confirm"));
+            vitals.RecordDownload(cluster.Group.Id, parameters.Find("confirm"));
         }
 
         async ValueTask WriteAsync(Stream target)

@@ -10,6 +10,7 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
 {
     private const string DropTableCascade = "drop_table_cascade";
     private const string Changes = "changes";
+    private const string MaxSize = "max_size";
 
     /// <summary>Returns the value of each <see cref="ClusterSetting"/>; null if they are unsupported.</summary>
     internal static JsonObject? Describe(ClusterSettings? settings) =>
@@ -29,6 +30,12 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
         foreach (JsonNode body in bodies)
         {
             JsonNode properties = body["content"]!["application/json"]!["schema"]!["properties"]!;
+            properties[MaxSize] = new JsonObject
+            {
+                ["type"] = new JsonArray("integer", "string"),
+                ["description"] =
+                    "A named database's size limit in bytes, or a size such as 5GiB. 0 removes the limit.",
+            };
             foreach (ClusterSetting setting in ClusterSetting.All)
             {
                 properties[setting.HttpName] = new JsonObject
@@ -48,6 +55,12 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
         if (members is [{ Name: Changes, Value: var value }])
         {
             await SetChangesAsync(exchange, ChangeRetentionJson.Read(value));
+            return;
+        }
+
+        if (members is [{ Name: MaxSize } limit])
+        {
+            await SetMaxSizeAsync(exchange, DatabasesApi.SizeOf(limit));
             return;
         }
 
@@ -111,6 +124,19 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
             ChangeRetentionJson.Of(retention)
         );
     }
+
+    private Task SetMaxSizeAsync(RequestContext exchange, long bytes) =>
+        cluster.NamedGroup is null
+            ? throw new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                $"{MaxSize} applies only to a named database; select one"
+            )
+            : WriteAsync(
+                exchange,
+                new DatabaseChange(DatabaseChangeKind.Resize, MaxBytes: bytes).Encode(),
+                MaxSize,
+                bytes
+            );
 
     private async Task SetAsync(RequestContext exchange, ClusterSetting setting, JsonElement json)
     {

@@ -68,6 +68,8 @@ internal sealed class ClusterView
     /// <summary>This node's databases, or null if its state machine isn't SQLite.</summary>
     internal DatabaseHost? Databases { get; init; }
 
+    internal IEnumerable<HostedDatabase> NamedDatabases => Databases?.All.Where(static each => !each.IsDefault) ?? [];
+
     /// <summary>The archive for this node's writes, or null if archiving is off.</summary>
     internal NodeArchive? Archive { get; init; }
 

@@ -34,17 +34,19 @@ internal sealed class ApiServices : IAsyncDisposable
         _pacer = new RequestPacer(MemoryShares.Of(options.MemoryBytes).Copies, TimeProvider.System);
         _gcTrigger = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
         Metrics = new MetricsPage(cluster.Node.Id, parts.WebMeters);
-        _transactions = new TransactionMeter(cluster.Node.Id, database);
-        _databaseMeter = database.Machine is { } machine ? new DatabaseMeter(cluster.Node.Id, machine) : null;
+        cluster.Databases?.Lifecycle.DescriptorCapacity = OpenFiles.CountDatabasesMax();
+        var series = new DatabaseSeries(cluster, database.Machine);
+        _transactions = new TransactionMeter(cluster.Node.Id, series);
+        _databaseMeter = database.Machine is { } machine ? new DatabaseMeter(cluster.Node.Id, machine, series) : null;
         _archive = cluster.Archive is { } archive ? new ArchiveMeter(cluster.Node.Id, archive) : null;
         Vitals = new NodeHealthCollector(cluster, Metrics, database);
         History = new MetricHistory(cluster, Vitals, timeline);
         Events = new EventStream(cluster, alarms, Vitals, History, logins, timeline, closing);
         ChangeSlots = new ChangeStreamSlots(options);
         Webhooks = new WebhookClient([.. options.WebhookHosts], TimeProvider.System);
-        if (database.Machine is { } sqlite)
+        if (database.Machine is not null)
         {
-            _changeMeter = new ChangeMeter(cluster.Node, sqlite, Webhooks, () => ChangeSlots.Count);
+            _changeMeter = new ChangeMeter(cluster.Node, series, Webhooks, () => ChangeSlots.Count);
         }
 
         Relay = new HranaRelay(cluster, cluster.Network);

@@ -32,6 +32,7 @@ internal sealed class DatabaseHost : IAsyncDisposable
     /// <param name="files">Replaces the file system in a simulation.</param>
     internal DatabaseHost(SqliteOptions options, IDatabaseFiles? files = null)
     {
+        options = options with { Budgets = options.CreateBudgets() };
         (_options, _files) = (options, files ?? new DatabaseDirectories(options.Directory));
         Default = new SqliteStateMachine(options);
         _machines = ImmutableSortedDictionary<GroupId, SqliteStateMachine>.Empty.Add(GraftNode.DefaultGroup, Default);

@@ -15,6 +15,9 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
     /// <summary>Whether this is a node of <c>graft run</c>, which can't create databases.</summary>
     internal bool RunsApplication { get; set; }
 
+    /// <summary>The number of named databases for which this node has enough file descriptors.</summary>
+    internal int DescriptorCapacity { get; set; } = int.MaxValue;
+
     private NamedGroups Registry => host.Node.NamedGroups;
 
     /// <summary>Creates a database, and waits until it is open. First waits for any drop of the same name.</summary>
@@ -43,6 +46,19 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
 
         var attempts = new Attempts(host.Node.Runtime.Clock, timeout, cancellation);
         await ThrowIfUnsupportedAsync(attempts);
+        if (
+            Registry.List().Count is < GroupNames.CountMax and int count
+            && count >= DescriptorCapacity
+            && Registry.Find(name) is null
+        )
+        {
+            throw new DatabaseException(
+                DatabaseError.LimitReached,
+                $"The database '{name}' can't be created, because this node's limit on open files allows only "
+                    + $"{DescriptorCapacity} named databases. Raise the limit (ulimit -n) on all nodes."
+            );
+        }
+
         request = request == Guid.Empty ? NewRequest() : request;
         while (true)
         {
