@@ -18,6 +18,7 @@ return args switch
     ["http", ..] => await HttpCommand.RunAsync(args.AsMemory(1)),
     ["replication", ..] => await ReplicationCommand.RunAsync(args.AsMemory(1)),
     ["changes", ..] => await ChangesCommand.RunAsync(args.AsMemory(1)),
+    ["databases", ..] => await DatabasesCommand.RunAsync(args.AsMemory(1)),
     ["transactions", ..] => await TransactionsCommand.RunAsync(args.AsMemory(1)),
     ["vectors", ..] => await VectorsCommand.RunAsync(args.AsMemory(1)),
     ["locks", ..] => await LocksCommand.RunAsync(args.AsMemory(1)),

@@ -14,6 +14,9 @@ internal sealed class OwnHttpCluster : IHttpCluster
     /// <summary>The URLs of all nodes, starting with the leader.</summary>
     internal List<Uri> Urls { get; } = [];
 
+    /// <summary>The processes, in the order of <see cref="Urls"/>.</summary>
+    internal IReadOnlyList<ServerChild> Servers => _servers;
+
     public TimeSpan ProcessorTime => new(_servers.Sum(static server => server.ProcessorTime.Ticks));
 
     /// <summary>

@@ -36,6 +36,18 @@ internal sealed class ServerChild : IAsyncDisposable
         }
     }
 
+    /// <summary>The resident memory, the threads and the open files.</summary>
+    internal (long Bytes, int Threads, int Files) Resources
+    {
+        get
+        {
+            _process.Refresh();
+            return (_process.WorkingSet64, _process.Threads.Count, _process.HandleCount);
+        }
+    }
+
+    internal void Kill() => _process.Kill();
+
     /// <summary>Starts a server process.</summary>
     /// <exception cref="IOException">The program could not be started.</exception>
     internal static ServerChild Start(string program, IEnumerable<string> arguments)

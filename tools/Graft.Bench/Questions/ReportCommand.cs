@@ -41,6 +41,7 @@ internal static class ReportCommand
               postgres                                                     SQL against replicated PostgreSQL
               replication                                                  effects against statement replication
               changes                                                      the delay and cost of row changes
+              databases                                                    many named databases
               vectors                                                      vector search against libSQL
               core, log, wire, follower                                    consensus, disk, encoding, allocations
             """;

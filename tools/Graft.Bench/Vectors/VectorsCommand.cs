@@ -44,40 +44,19 @@ internal static class VectorsCommand
             ["--dimensions"] = 768,
             ["--rounds"] = 7,
         };
-        foreach (string[] option in args.ToArray().Chunk(2))
-        {
-            if (option[0] is "--help" or "-h")
+        return await NumberOptions.ReadAsync(args, sizes, Usage)
+            ?? await StoppableRun.RunAsync(async stop =>
             {
-                await Console.Out.WriteLineAsync(Usage);
-                return BenchCommand.Success;
-            }
-
-            if (
-                option is not [var name, var text]
-                || !sizes.ContainsKey(name)
-                || !int.TryParse(text, CultureInfo.InvariantCulture, out int value)
-                || value <= 0
-            )
-            {
-                await Console.Error.WriteLineAsync($"Invalid option: {string.Join(' ', option)}\n\n{Usage}");
-                return BenchCommand.BadArguments;
-            }
-
-            sizes[name] = value;
-        }
-
-        return await StoppableRun.RunAsync(async stop =>
-        {
-            string root = Directory.CreateTempSubdirectory("graft-vectors-").FullName;
-            try
-            {
-                return await MeasureAsync(root, sizes["--rows"], sizes["--dimensions"], sizes["--rounds"], stop);
-            }
-            finally
-            {
-                Directory.Delete(root, recursive: true);
-            }
-        });
+                string root = Directory.CreateTempSubdirectory("graft-vectors-").FullName;
+                try
+                {
+                    return await MeasureAsync(root, sizes["--rows"], sizes["--dimensions"], sizes["--rounds"], stop);
+                }
+                finally
+                {
+                    Directory.Delete(root, recursive: true);
+                }
+            });
     }
 
     private static async Task<string> MeasureAsync(
@@ -99,7 +78,7 @@ internal static class VectorsCommand
         using (var upload = new StreamContent(File.OpenRead(file)))
         {
             upload.Headers.ContentType = new MediaTypeHeaderValue("application/octet-stream");
-            await PostAsync(http, "/db/load", upload, stop);
+            await JsonPost.SendAsync(http, "/db/load", upload, stop);
         }
 
         await RunSqlAsync(http, "/db/execute", "CREATE INDEX nearest ON item(libsql_vector_idx(embedding))", stop);
@@ -242,21 +221,7 @@ internal static class VectorsCommand
             Encoding.UTF8,
             "application/json"
         );
-        return await PostAsync(http, path, body, stop);
-    }
-
-    private static async Task<JsonNode> PostAsync(
-        HttpClient http,
-        string path,
-        HttpContent body,
-        CancellationToken stop
-    )
-    {
-        using HttpResponseMessage response = await http.PostAsync(new Uri(path, UriKind.Relative), body, stop);
-        string text = await response.Content.ReadAsStringAsync(stop);
-        return response.IsSuccessStatusCode && !text.Contains("\"error\"", StringComparison.Ordinal)
-            ? JsonNode.Parse(text)!
-            : throw new BenchmarkFailedException($"POST {path} failed: {text}");
+        return await JsonPost.SendAsync(http, path, body, stop);
     }
 
     private readonly record struct Timing(double Ms, double CpuMs, string Result);
