@@ -30,6 +30,9 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="DiskGovernor.Usage"/>
     internal DiskUsage? DiskUsage => _services.Disk.Usage;
 
+    /// <summary>The node's governor, for tests.</summary>
+    internal DiskGovernor Governor => _services.Disk;
+
     /// <summary>The jobs that wait for the executor. For tests only: the value is owned by the group's turn.</summary>
     internal int JobsQueued => _writes.Pipeline?.JobsQueued ?? 0;
 

@@ -40,6 +40,25 @@ public sealed class PageOverlayTests : IDisposable
     }
 
     [Fact]
+    public void An_overlay_spills_only_while_others_hold_the_shared_memory()
+    {
+        const int Pages = (SharedPageBudget.OwnBytes / PageSize) + 2;
+        var shared = new SharedPageBudget(cacheBytes: 0, overlayBytes: 2 * PageSize);
+        using var first = new PageOverlay(new ArrayPageFile(PageSize), _scratch.Create, 1 << 20, shared);
+        using var second = new PageOverlay(new ArrayPageFile(PageSize), _scratch.Create, 1 << 20, shared);
+
+        Fill(first, Pages, 1);
+        Assert.False(_scratch.IsOpen);
+        Fill(second, Pages, 2);
+        Assert.True(_scratch.IsOpen);
+        first.Discard();
+        second.Discard();
+        Fill(second, Pages, 3);
+
+        Assert.False(_scratch.IsOpen);
+    }
+
+    [Fact]
     public void A_flipped_bit_in_the_scratch_file_is_an_IO_error()
     {
         using var overlay = new PageOverlay(new ArrayPageFile(PageSize), _scratch.Create, memoryBytesMax: 0);

@@ -16,6 +16,27 @@ public sealed class PageStoreTests
     private readonly SimulatedDisk _disk = new(new SeededRandom(1));
 
     [Fact]
+    public void Stores_that_share_a_cache_never_read_each_others_pages()
+    {
+        PageStoreOptions options = Small with { Shared = new SharedPageBudget(cacheBytes: PageSize, overlayBytes: 0) };
+        using var first = PageStore.Open(_disk, "first", options);
+        using var second = PageStore.Open(_disk, "second", options);
+        foreach (PageStore store in new[] { first, second })
+        {
+            store.Create(0, PageSize);
+            store.File(0).SetPageCount(1);
+            store.File(0).Modify(1).Fill(store == first ? (byte)1 : (byte)2);
+            store.Commit(new LogIndex(1), [], []);
+        }
+
+        using PagePin one = first.Pin(PinKind.Protected);
+        using PagePin two = second.Pin(PinKind.Protected);
+        Assert.Equal(1, FirstByte(one, 1));
+        Assert.Equal(2, FirstByte(two, 1));
+        Assert.Equal(PageSize, first.Sizes.CacheBytes + second.Sizes.CacheBytes);
+    }
+
+    [Fact]
     public void The_limit_on_retained_journal_cancels_only_the_oldest_query()
     {
         using PageStore store = OpenWithPages(4);

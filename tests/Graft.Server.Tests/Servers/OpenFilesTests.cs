@@ -3,6 +3,13 @@ namespace Graft.Server.Tests;
 public sealed class OpenFilesTests
 {
     [Theory]
+    [InlineData(7, 1024, null)]
+    [InlineData(200, 4096, 16_400L)]
+    [InlineData(200, 16_400, null)]
+    public void Databases_must_fit_into_the_descriptors_that_connections_leave(int count, ulong files, long? needed) =>
+        Assert.Equal(needed, OpenFiles.FindNeededLimit(count, files));
+
+    [Theory]
     [InlineData(1024, 312, 78)]
     [InlineData(400, 50, 12)]
     [InlineData(20_000, 4096, 1024)]
