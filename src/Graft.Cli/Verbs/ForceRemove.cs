@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Programs;
 using Graft.Storage;
 
@@ -84,6 +85,11 @@ internal static class ForceRemove
                 cancellation
             );
             string? archiveLines = archive?.Describe(run.Terminal.Name);
+            if (archive is not null && recovery.Sources.Any(static each => GroupNames.IsAssigned(each.Group)))
+            {
+                archiveLines += "  only the default database was compared with the archive, and no named database\n";
+            }
+
             string plan = Describe(recovery, directories) + archiveLines;
             if (run.Typed.GetValue(dryRun))
             {

@@ -193,7 +193,7 @@ public sealed class DatabaseOperationsTests
         }
         else
         {
-            await using var client = new GraftClient(new ClientOptions { Seeds = { server.Server.Address } });
+            await using var client = new GraftClient(new ClientOptions { Seeds = [server.Server.Address] });
             await client.Roster.ChangeAsync(
                 new MembersRequest(MembershipChange.None.Remove(node)),
                 HangLimit.Duration,
