@@ -8,7 +8,7 @@ namespace Graft.Archive;
 /// </summary>
 internal sealed class FinalSeal(ArchiveLocation archive, IArchivedGroup group, GroupUpkeep upkeep, TimeProvider time)
 {
-    private const int MarkerAttempts = 20;
+    private const int AttemptsBeforeRepair = 12;
 
     private static readonly TimeSpan MarkerPause = TimeSpan.FromMilliseconds(250);
 
@@ -43,7 +43,7 @@ internal sealed class FinalSeal(ArchiveLocation archive, IArchivedGroup group, G
     // The default group's leader writes the marker, so it also proves that this node has the right storage and key.
     private async Task WaitForMarkerAsync(string name, CancellationToken cancellation)
     {
-        for (int attempt = 0; attempt < MarkerAttempts; attempt++)
+        for (int attempt = 0; !cancellation.IsCancellationRequested; attempt++)
         {
             ArchivedDatabase[] creations = await ArchivedDatabase.ListAsync(
                 archive.Store,
@@ -59,10 +59,14 @@ internal sealed class FinalSeal(ArchiveLocation archive, IArchivedGroup group, G
                 return;
             }
 
-            await Task.Delay(MarkerPause, time, cancellation);
+            if (attempt == AttemptsBeforeRepair)
+            {
+                archive.RecordLoss();
+            }
+
+            await time.PauseAsync(MarkerPause, cancellation);
         }
 
-        archive.RecordLoss();
         throw new ArchiveException(
             ArchiveError.Failed,
             $"{archive.Store.Location} has no readable record of the database's creation yet. If this persists, "

@@ -59,7 +59,7 @@ internal sealed class TailSender(ArchiveLocation archive, NodeId node, TimeProvi
             sender.LastTurn = ++_turn;
             bool isAllSealed = sender.Progress.IsAllSealed;
             int bytesMax = isAllSealed ? GroupProgress.SealBytes : TailBytes;
-            if (await sender.ReadNewAsync(bytesMax, cancellation) is not { } part)
+            if (await TryReadAsync(sender, bytesMax, cancellation) is not { } part)
             {
                 continue;
             }
@@ -181,6 +181,19 @@ internal sealed class TailSender(ArchiveLocation archive, NodeId node, TimeProvi
         lock (_gate)
         {
             return _own.ContainsKey(name);
+        }
+    }
+
+    private static async Task<LogPart?> TryReadAsync(GroupSender sender, int bytesMax, CancellationToken cancellation)
+    {
+        try
+        {
+            return await sender.ReadNewAsync(bytesMax, cancellation);
+        }
+        catch (GraftException)
+        {
+            // The group was dropped or has stopped, which must not hold up the others.
+            return null;
         }
     }
 

@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using System.Text;
 using Graft.Archive;
 using Graft.Sqlite;
 
@@ -25,7 +24,7 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     internal long Bytes => new FileInfo(Path).Length;
 
     /// <summary>The request ID for the creation. The cluster stores it, and so recognizes a repeated restore.</summary>
-    internal Guid Request => new(SHA256.HashData(Encoding.UTF8.GetBytes($"{Name} {Content}")).AsSpan(0, 16));
+    internal string Request => $"restore {Name} {Content}";
 
     internal static RestoreItem Of(
         RestoredDatabase restored,

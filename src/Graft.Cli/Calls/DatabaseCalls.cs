@@ -17,9 +17,13 @@ internal static class DatabaseCalls
     private static readonly TimeSpan ResponseMargin = TimeSpan.FromSeconds(2);
 
     /// <summary>Lists the databases, starting with the default one.</summary>
-    internal static async Task<IReadOnlyList<DatabaseInfo>> ListAsync(Invocation run, CancellationToken cancellation)
+    internal static async Task<IReadOnlyList<DatabaseInfo>> ListAsync(
+        Invocation run,
+        CancellationToken cancellation,
+        bool isStale = false
+    )
     {
-        JsonElement list = await CallAsync(run, HttpMethod.Get, "", null, cancellation);
+        JsonElement list = await CallAsync(run, HttpMethod.Get, isStale ? "&noleader" : "", null, cancellation);
         return
         [
             .. list.GetProperty("databases")

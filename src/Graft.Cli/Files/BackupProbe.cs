@@ -47,7 +47,7 @@ internal static class BackupProbe
             await using CallConnection connection = await OpenAsync(run, node, options, ended.Token);
             CallReply reply = await connection.CallAsync(
                 CallMethod.ProbeBackup,
-                GraftNode.DefaultGroup,
+                connection.Server.Group ?? GraftNode.DefaultGroup,
                 default,
                 later,
                 ended.Token
@@ -141,7 +141,7 @@ internal static class BackupProbe
         CancellationToken cancellation
     ) =>
         CallConnection.OpenAsync(
-            options with
+            run.Selection.Apply(options) with
             {
                 Credential = run.Credential,
             },

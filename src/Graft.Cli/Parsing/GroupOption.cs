@@ -5,7 +5,7 @@ using Graft.Consensus;
 namespace Graft.Cli;
 
 /// <summary>An option whose value is a group ID.</summary>
-internal sealed class GroupOption : Option<string?>
+internal class GroupOption : Option<string?>
 {
     internal GroupOption()
         : this("--group", "The entry's Raft group, such as 101 or g101 (default 1)") { }
@@ -15,7 +15,7 @@ internal sealed class GroupOption : Option<string?>
 
     /// <summary>Returns the group, or null if the option wasn't specified.</summary>
     /// <exception cref="FailureException">The value is not a group ID.</exception>
-    internal GroupId? Read(Invocation run) =>
+    internal virtual GroupId? Read(Invocation run) =>
         run.Typed.GetValue(this) is not { } text ? null
         : ulong.TryParse(
             text.AsSpan(text.StartsWith('g') ? 1 : 0),

@@ -261,7 +261,7 @@ internal sealed class NamedRestore(
 
                     json.WriteEndArray();
                     space.Write(json);
-                }) : $"plan: restore {Words.Count(remaining.Count, "database")} into cluster {connection.Client.Cluster}\n" + string.Concat(items.Select(item => $"  {ActionFor(item)} {item.Name}, {Words.Bytes(item.Bytes)}\n")) + $"{space.Describe()}nothing was changed\n");
+                }) : $"plan: restore {Words.Count(remaining.Count, "database")} " + $"into cluster {connection.Client.Cluster}\n" + string.Concat(items.Select(item => $"  {ActionFor(item)} {item.Name}, {Words.Bytes(item.Bytes)}\n")) + $"{space.Describe()}nothing was changed\n");
         return null;
 
         string ActionFor(RestoreItem item) =>

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -7,9 +6,6 @@ namespace Graft.Cli;
 /// <summary><c>graft restore</c>: replaces all of a cluster's data, through the replicated log.</summary>
 internal static class RestoreVerb
 {
-    private const string OtherDatabase =
-        "the target isn't the database that was archived, and may have another owner; --as chooses a new name";
-
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var path = new Argument<string>("file")
@@ -220,7 +216,7 @@ internal static class RestoreVerb
             RestoreSpace space = await RestoreSpace.CheckAsync(run, connection, source.Bytes, null, cancellation);
             RestoreReport report = metadata.Report;
             string plan =
-                Describe(
+                RestoreText.Describe(
                     $"{(database is null ? "" : $"database {database} of ")}cluster {connection.Client.Cluster}",
                     given,
                     source,
@@ -228,17 +224,17 @@ internal static class RestoreVerb
                     bytes,
                     safety
                 )
-                + (isOther ? $"  warning: {OtherDatabase}\n" : "")
+                + (isOther ? $"  warning: {RestoreText.OtherDatabase}\n" : "")
                 + space.Describe()
                 + report.Describe(isPlan: true);
             if (run.Typed.GetValue(dryRun))
             {
                 return run.IsJson
-                    ? Json("RestorePlan", database, given, source, tables, safety, report, space, null)
+                    ? RestoreText.Json("RestorePlan", database, given, source, tables, safety, report, space, null)
                     : $"{plan}nothing was changed\n";
             }
 
-            await ConfirmAsync(run, plan, tables, isOther, run.Typed.GetValue(yes), cancellation);
+            await RestoreText.ConfirmAsync(run, plan, tables, isOther, run.Typed.GetValue(yes), cancellation);
             if (safety is not null)
             {
                 Backup backup = await Backup.FetchAsync(
@@ -264,7 +260,7 @@ internal static class RestoreVerb
 
             string selector = run.ForDatabase(database).Selection.Suffix;
             return run.IsJson
-                ? Json(
+                ? RestoreText.Json(
                     "Restored",
                     database,
                     given,
@@ -492,126 +488,4 @@ internal static class RestoreVerb
             index
         );
     }
-
-    private static string Describe(
-        string target,
-        string path,
-        LocalDatabase source,
-        IReadOnlyList<string> tables,
-        long bytes,
-        string? safety
-    )
-    {
-        var text = new StringBuilder();
-        text.Append(
-            tables.Count == 0
-                ? $"plan: restore into {target}, which has no tables\n"
-                : $"plan: replace ALL data in {target}\n  now    "
-                    + $"{Words.Count(tables.Count, "table")}, {Words.Bytes(bytes)}: {Abbreviate(tables)}\n"
-        );
-        text.Append(
-            $"  {(tables.Count == 0 ? "data " : "after")}  {source.Summary}: "
-                + $"{Abbreviate([.. source.Tables.Select(static table => table.Name)])}\n         from {path}\n"
-        );
-        text.Append(
-            tables.Count == 0 ? ""
-            : safety is null ? "  no safety copy will be made\n"
-            : $"  the current data will be saved to {safety} first\n"
-        );
-        return text.ToString();
-    }
-
-    private static string Abbreviate(IReadOnlyList<string> names) =>
-        names.Count switch
-        {
-            0 => "none",
-            <= 3 => string.Join(", ", names),
-            _ => $"{string.Join(", ", names.Take(3))} ...",
-        };
-
-    private static async Task ConfirmAsync(
-        Invocation run,
-        string plan,
-        IReadOnlyList<string> tables,
-        bool isOther,
-        bool isConfirmed,
-        CancellationToken cancellation
-    )
-    {
-        if (isConfirmed || (tables.Count == 0 && !isOther))
-        {
-            return;
-        }
-
-        await ConfirmationPrompt.ConfirmWithWordAsync(
-            run,
-            $"{plan}Type 'replace' to continue",
-            "replace",
-            new Failure(FailureCode.Refused, "replacing all data requires confirmation")
-            {
-                Facts =
-                [
-                    isOther
-                        ? OtherDatabase
-                        : $"the cluster has {Words.Count(tables.Count, "table")}: {Abbreviate(tables)}",
-                ],
-                Outcome = Outcome.NotApplied,
-                Hints = ["add --dry-run to see the plan, or --yes to confirm"],
-            },
-            cancellation
-        );
-    }
-
-    private static string Json(
-        string kind,
-        string? database,
-        string path,
-        LocalDatabase source,
-        IReadOnlyList<string>? tables,
-        string? safety,
-        RestoreReport report,
-        RestoreSpace? space,
-        ulong? index,
-        string? warning = null
-    ) => JsonText.OfKind(kind, json =>
-        {
-            if (database is not null)
-            {
-                json.WriteString("database", database);
-            }
-
-            json.WriteString("file", path);
-            json.WriteNumber("bytes", source.Bytes);
-            json.WriteNumber("tables", source.Tables.Count);
-            json.WriteNumber("rows", source.Rows);
-            json.WriteStartArray("brokenKeys");
-            foreach (string broken in source.BrokenKeys)
-            {
-                json.WriteStringValue(broken);
-            }
-
-            json.WriteEndArray();
-            if (tables is null)
-            {
-                json.WriteNull("replacedTables");
-            }
-            else
-            {
-                json.WriteNumber("replacedTables", tables.Count);
-            }
-
-            json.WriteString("safetyCopy", safety);
-            if (index is { } at)
-            {
-                json.WriteNumber("index", at);
-            }
-
-            if (warning is not null)
-            {
-                json.WriteString("warning", warning);
-            }
-
-            report.Write(json);
-            space?.Write(json);
-        });
 }

@@ -47,6 +47,9 @@ internal sealed class LogReplay : IAsyncDisposable
     /// <summary>Whether the state replicates effects, as of <see cref="Applied"/>.</summary>
     internal bool ReplicatesEffects => _applier.State.Executions.HasSwitched;
 
+    /// <summary>The registry of groups at <see cref="Applied"/>. Empty unless this is the default group.</summary>
+    internal GroupRegistry Groups => _applier.State.Groups;
+
     /// <summary>
     /// Returns whether a write's entry up to <see cref="Applied"/> was void and so had no effect, or null if the entry
     /// is too old to tell.

@@ -17,7 +17,24 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     private readonly Dictionary<(int Node, ArchiveKeys? Keys), IReadOnlyList<string>> _checks = [];
     private readonly Dictionary<int, IReadOnlyList<string>> _promises = [];
     private readonly Dictionary<int, IReadOnlyList<string>> _probes = [];
+    private readonly List<ArchivedCluster> _named = [];
+    private readonly string _name = "";
+    private readonly Group?[] _views = new Group?[3];
     private EntryId _snapshot;
+
+    private ArchivedCluster(ArchivedCluster parent, GroupId id, string name, int leader)
+    {
+        (_store, _time, _random, _members, Id, _name) = (
+            parent._store,
+            parent._time,
+            parent._random,
+            parent._members,
+            id,
+            name
+        );
+        Lead(leader);
+        Write();
+    }
 
     internal ArchivedCluster(MemoryStore store, TimeProvider time, ulong seed, IEnumerable<StoredEntry>? copied = null)
     {
@@ -29,6 +46,14 @@ internal sealed class ArchivedCluster : IAsyncDisposable
             Start(node);
         }
     }
+
+    internal GroupId Id { get; } = Sample.Group;
+
+    /// <summary>Whether this named database has a tombstone.</summary>
+    internal bool IsDeleted { get; set; }
+
+    /// <summary>Whether this group's log can't be read on any node.</summary>
+    internal bool IsStopped { get; set; }
 
     /// <summary>All committed entries, starting at index 1.</summary>
     internal List<StoredEntry> Log { get; } = [];
@@ -67,6 +92,16 @@ internal sealed class ArchivedCluster : IAsyncDisposable
             await StopAsync(node);
         }
     }
+
+    /// <summary>Adds a named database: another log on the same nodes, which needs no disposal.</summary>
+    internal ArchivedCluster Create(string name, int leader)
+    {
+        _named.Add(new(this, new(GroupNames.FirstIdOf(Epoch).Value + (ulong)_named.Count), name, leader));
+        return _named[^1];
+    }
+
+    /// <summary>Returns a node's replica of this named database.</summary>
+    internal Group On(int node) => _views[node] ??= new(this, node);
 
     internal void Lead(int node)
     {
@@ -123,7 +158,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         var archiver = new ClusterArchiver(
             place,
             new NodeId((ulong)node + 1),
-            () => [group],
+            () => [group, .. _named.Where(static each => !each.IsDeleted).Select(each => each.On(node))],
             needed,
             new ArchiverOptions
             {
@@ -134,6 +169,10 @@ internal sealed class ArchivedCluster : IAsyncDisposable
                 LoadProbes = _ => _probes.GetValueOrDefault(node) ?? [],
                 SaveProbes = (_, lines) => _probes[node] = lines,
                 Retention = Retention,
+                Databases = new(
+                    id => _named.Find(each => each.Id == id) is { } named ? (named._name, null) : null,
+                    id => _named.Exists(each => each.Id == id && each.IsDeleted)
+                ),
             },
             _time
         );
@@ -181,7 +220,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
 
     internal sealed class Group(ArchivedCluster cluster, int node) : IArchivedGroup
     {
-        public GroupId Id => Sample.Group;
+        public GroupId Id => cluster.Id;
 
         public Epoch Epoch => cluster.Epoch;
 
@@ -200,6 +239,11 @@ internal sealed class ArchivedCluster : IAsyncDisposable
 
         public Task<EntryPage> ReadAsync(LogIndex first, int bytesMax, CancellationToken cancellation)
         {
+            if (cluster.IsStopped)
+            {
+                throw new RejectedException(RejectReason.Stopping, "The group has stopped.");
+            }
+
             if (first <= Start || first > cluster.Last)
             {
                 return Task.FromResult(new EntryPage([], cluster.Last, IsCut: first <= Start));

@@ -1,0 +1,170 @@
+using Graft.Tests.Support;
+
+namespace Graft.Archive.Tests;
+
+/// <summary>Tests, in virtual time, the archiving of several groups that have different leaders.</summary>
+public sealed class NamedDatabaseTests : IDisposable
+{
+    private readonly MemoryStore _store = new();
+
+    private string[] Tails => [.. _store.Objects.Keys.Where(static name => ObjectName.Parse(name) is TailName)];
+
+    public void Dispose() => _store.Dispose();
+
+    [Fact]
+    public void Each_node_reads_a_tail_once_and_leaves_idle_databases_alone() =>
+        Play(
+            async (world, cluster) =>
+            {
+                ArchivedCluster[] all = [.. Enumerable.Range(0, 12).Select(number => cluster.Create($"d{number}", 1))];
+                await world.DelayAsync(TimeSpan.FromSeconds(30));
+                List<(string What, string Name)> calls = [];
+                _store.Before = (what, name) => calls.Add((what, name));
+
+                for (int second = 0; second < 10; second++)
+                {
+                    Array.ForEach(all[1..], static each => each.Write());
+                    await world.DelayAsync(TimeSpan.FromSeconds(1));
+                }
+
+                await world.DelayAsync(TimeSpan.FromSeconds(200));
+
+                Assert.Empty(cluster.Troubles);
+                Assert.All(all, each => Assert.Equal(each.Last, cluster[2].Archiver.FindRestorable(each.On(2))?.Last));
+                string tail = Tails[^3];
+                Assert.Equal(3, calls.Count(call => call == ("read", tail)));
+
+                // Only the maintenance lists an idle database. Verification would add 30 listings.
+                Assert.InRange(
+                    calls.Count(call => call == ("list", ObjectName.OfGroup(Sample.Cluster, all[0].Id))),
+                    0,
+                    9
+                );
+            }
+        );
+
+    [Fact]
+    public void The_loss_of_an_idle_databases_tail_is_reported_by_name_and_repaired() =>
+        Play(
+            async (world, cluster) =>
+            {
+                ArchivedCluster shop = cluster.Create("shop", 1);
+                await world.DelayAsync(TimeSpan.FromSeconds(60));
+
+                _store.Objects.Remove(Tails[^1]);
+                await world.DelayAsync(TimeSpan.FromSeconds(42));
+
+                Assert.Contains(cluster.Troubles, static text =>
+                    text.StartsWith("Database shop: ", StringComparison.Ordinal)
+                );
+                await ExpectRestorableAsync(shop);
+            }
+        );
+
+    [Fact]
+    public void A_stopped_database_does_not_hold_up_the_others() =>
+        Play(
+            static async (world, cluster) =>
+            {
+                ArchivedCluster broken = cluster.Create("broken", 1);
+                ArchivedCluster shop = cluster.Create("shop", 1);
+                await world.DelayAsync(TimeSpan.FromSeconds(5));
+
+                broken.IsStopped = true;
+                shop.Write();
+                await world.DelayAsync(TimeSpan.FromSeconds(30));
+
+                Assert.Equal(shop.Last, cluster[2].Archiver.FindRestorable(shop.On(2))?.Last);
+            }
+        );
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void After_a_followers_seal_a_database_needs_no_tail(bool isCompacted) =>
+        Play(
+            async (_, cluster) =>
+            {
+                ArchivedCluster shop = cluster.Create("shop", 1);
+                shop.On(2).Start = isCompacted ? shop.Last : default;
+                shop.Write();
+
+                await cluster[2].Archiver.SealForDropAsync(shop.On(2), Sample.Token);
+                Array.ForEach(Tails, name => _store.Objects.Remove(name));
+
+                await ExpectRestorableAsync(shop);
+                Assert.Equal(
+                    shop.Id,
+                    Assert.Single(await ArchivedDatabase.ListAsync(_store, Sample.Cluster, "SHOP", Sample.Token)).Group
+                );
+            }
+        );
+
+    [Fact]
+    public void A_seal_fails_on_a_separate_store_and_on_one_that_loses_uploads() =>
+        Play(
+            async (world, cluster) =>
+            {
+                using var separate = new MemoryStore();
+                using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(5.1), world.Time);
+                await cluster.RestartAsync(2, separate);
+                ArchivedCluster shop = cluster.Create("shop", 1);
+                _store.Drops = static name => ObjectName.Parse(name) is LogName or BasePartName;
+
+                await Sample.FailAsync(ArchiveError.Failed, () =>
+                    cluster[2].Archiver.SealForDropAsync(shop.On(2), timeout.Token)
+                );
+                await Sample.FailAsync(ArchiveError.NotFound, () =>
+                    cluster[1].Archiver.SealForDropAsync(shop.On(1), Sample.Token)
+                );
+
+                Assert.Empty(separate.Objects);
+            }
+        );
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public void A_mixed_tail_is_deleted_only_when_every_database_can_do_without_it() =>
+        Play(
+            async (world, cluster) =>
+            {
+                ArchivedCluster dropped = cluster.Create("dropped", 0);
+                cluster.Write();
+                await world.DelayAsync(TimeSpan.FromSeconds(5));
+                ArchivedCluster forced = cluster.Create("forced", 0);
+                cluster.Write();
+                await world.DelayAsync(TimeSpan.FromSeconds(5));
+                await cluster[0].Archiver.SealForDropAsync(dropped.On(0), Sample.Token);
+                await world.DelayAsync(TimeSpan.FromMinutes(5));
+                cluster[0].Needed.Release(dropped.Id, dropped.Last);
+
+                (dropped.IsDeleted, forced.IsDeleted) = (true, true);
+                await world.DelayAsync(TimeSpan.FromHours(3.5));
+
+                Assert.Single(Tails);
+                await ExpectRestorableAsync(dropped);
+                await ExpectRestorableAsync(forced);
+                Assert.Equal(default, cluster[0].Needed.Above(dropped.Id));
+                Assert.Empty(cluster.Troubles);
+            }
+        );
+
+    private void Play(Func<WorldContext, ArchivedCluster, Task> story) =>
+        WorldContext.Run(
+            1,
+            async world =>
+            {
+                await using var cluster = new ArchivedCluster(_store, world.Time, seed: 1);
+                cluster.Write();
+                await world.DelayAsync(TimeSpan.FromSeconds(2.5));
+                await story(world, cluster);
+            },
+            TimeSpan.FromDays(1)
+        );
+
+    private async Task ExpectRestorableAsync(ArchivedCluster database)
+    {
+        var source = new GroupSource(_store, ArchiveKeys.None, Sample.Cluster, database.Id);
+        Assert.NotNull(Assert.Single(await source.ListAsync(Sample.Token)).PlanTo(database.Last).Plan);
+    }
+}

@@ -1,0 +1,277 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Graft.Archive;
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Server;
+using Graft.Sqlite;
+using Graft.Testing;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Tests backups, restores and the undo with named databases.</summary>
+[Trait("Tier", "All")]
+public sealed class NamedRestoreTests : IDisposable
+{
+    private readonly ScratchDirectory _scratch = new();
+    private readonly string _archive;
+    private string _address = "";
+    private Func<string, HostedDatabase?> _databases = static _ => null;
+
+    public NamedRestoreTests()
+    {
+        _archive = _scratch.CreateDirectory("archive");
+        File.WriteAllText(_scratch.PathOf("secret"), new string('s', 32));
+    }
+
+    public void Dispose() => _scratch.Dispose();
+
+    [Fact]
+    public async Task Three_creations_of_a_name_are_each_restored_with_their_own_accounts()
+    {
+        await using GraftServer server = await StartAsync("node", _archive);
+        List<(GroupId Id, DateTimeOffset Time)> creations = [];
+        foreach (string owner in (string[])["ann", "bob", "eve"])
+        {
+            await CreateAsync("shop", owner);
+            creations.Add((Find("shop").Id, TimeProvider.System.GetUtcNow()));
+            await RunAsync("database", "drop", "shop", "--yes");
+        }
+
+        await RunAsync("configuration", "set", "time-zone=+02:00");
+        string[] first = ["restore", _archive, "--database-id", $"{creations[0].Id.Value}"];
+        string at = creations[1].Time.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+
+        await RunAsync("restore", _archive, "--database", "shop", "--dry-run");
+        Assert.Null(server.Databases!.Find("shop"));
+        TestTerminal newest = await RunAsync("restore", _archive, "--database", "Shop");
+        await RunAsync([.. first, "--as", "first"]);
+        await RunAsync("restore", _archive, "--database", "shop", "--at", at, "--as", "second");
+
+        await ExpectOwnerAsync("shop", "eve");
+        await ExpectOwnerAsync("first", "ann");
+        await ExpectOwnerAsync("second", "bob");
+        Assert.Equal(SqlTimeZone.Utc.Name, Find("shop").Machine.TimeZone!.Name);
+        Assert.Contains($"--database-id {creations[0].Id.Value}", newest.Talk, StringComparison.Ordinal);
+        await RunAsync("command", "DROP TABLE t", "--database", "shop");
+        Assert.Contains(
+            "another owner",
+            (await ExpectAsync(FailureCode.Refused, first)).Talk,
+            StringComparison.Ordinal
+        );
+        await ExpectAsync(FailureCode.Refused, "restore", _archive, "--database", "shoq", "--yes");
+    }
+
+    [Fact]
+    public async Task An_interrupted_restore_of_all_databases_continues_when_it_is_repeated()
+    {
+        string[] names = [.. Enumerable.Range(10, TestTier.Size(3, 3, 20)).Select(static number => $"d{number}")];
+        string lostObjects;
+        await using (GraftServer lost = await StartAsync("lost", _archive))
+        {
+            await FillAsync("default", "root");
+            foreach (string name in names.Append("gone"))
+            {
+                await CreateAsync(name, name);
+            }
+
+            await RunAsync("database", "drop", "gone", "--yes");
+            await Task.WhenAll(
+                names.Append("default").Select(name => RunAsync("archive", "snapshot", "--database", name))
+            );
+            lostObjects = Path.Join(_archive, ObjectName.OfCluster(lost.Node.Cluster));
+        }
+
+        await using GraftServer server = await StartAsync("new", _archive);
+        string[] restore = ["restore", _archive, "--all", "--no-safety-copy"];
+
+        // The second database gets a table from an application before its load, which then needs a confirmation.
+        TestTerminal files = await RunAsync(
+            "restore",
+            _archive,
+            "--database",
+            names[1],
+            "--to",
+            _scratch.PathOf("one.db"),
+            "--json"
+        );
+        await InterruptAtAsync(names[1], restore);
+        await RunAsync("command", "UPDATE t SET owner = upper(owner)", "--database", names[0]);
+        await RunAsync([.. restore, "--yes"]);
+
+        Assert.Equal(1, (int)JsonNode.Parse(files.Out)!["rows"]!);
+        Assert.Equal(
+            ["default", .. names],
+            server
+                .Databases!.All.Select(static each => each.Name)
+                .Order(StringComparer.Ordinal)
+                .OrderBy(static name => name != "default")
+        );
+        Assert.Equal("D10", await ReadAsync(names[0]));
+        foreach (string name in names[1..])
+        {
+            await ExpectOwnerAsync(name, name);
+        }
+
+        Assert.Equal("root", await ReadAsync("default"));
+        Assert.Equal(["root"], server.Database.Machine.Accounts.Accounts.Keys);
+
+        // A registered database without data must not be left out silently.
+        Directory.Delete(Path.Join(lostObjects, NameText.Tail), recursive: true);
+        Directory.Delete(Path.Join(lostObjects, NameText.Databases), recursive: true);
+        Directory.Delete(Directory.GetDirectories(lostObjects, "001*").Min(StringComparer.Ordinal)!, recursive: true);
+        string[] export =
+        [
+            "restore",
+            _archive,
+            "--all",
+            "--cluster-id",
+            new DirectoryInfo(lostObjects).Name,
+            "--to",
+            _scratch.PathOf("out"),
+        ];
+        Assert.Contains(
+            "database d10",
+            (await ExpectAsync(FailureCode.Refused, export)).Talk,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "omitting the database d10",
+            (await RunAsync([.. export, "--allow-older"])).Talk,
+            StringComparison.Ordinal
+        );
+        Assert.Equal(names.Length, Directory.GetFiles(_scratch.PathOf("out")).Length);
+    }
+
+    [Fact]
+    public async Task A_backup_names_what_it_omits_and_a_complete_one_rebuilds_the_cluster()
+    {
+        (string all, string one) = (_scratch.PathOf("all"), _scratch.PathOf("one.db"));
+        await using (await StartAsync("old", archive: null))
+        {
+            await CreateAsync("shop", "ann");
+            TestTerminal partial = await RunAsync("backup", one, "-q");
+            Assert.Contains("omits: shop", partial.Talk, StringComparison.Ordinal);
+            await RunAsync("backup", one, "--force", "--database-id", $"{Find("shop").Id.Value}");
+            Assert.Empty((await RunAsync("backup", all, "--all", "-q")).Talk);
+            await ExpectAsync(FailureCode.Refused, "restore", all, "--all", "--yes");
+        }
+
+        await using GraftServer server = await StartAsync("new", archive: null);
+        await RunAsync("restore", all, "--all");
+        Assert.Equal("ann", await ReadAsync("shop"));
+        await RunAsync("command", "DELETE FROM t", "--database", "shop");
+        TestTerminal restored = await RunAsync(
+            "restore",
+            one,
+            "--database",
+            "shop",
+            "--yes",
+            "--safety-copy",
+            _scratch.PathOf("copy.db")
+        );
+
+        Assert.Equal("ann", await ReadAsync("shop"));
+        Assert.Equal(0, Find("shop").Machine.State!.MaxBytes);
+        Assert.Contains("copy.db --database shop", restored.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_archive_commands_act_on_the_selected_database()
+    {
+        await using GraftServer server = await StartAsync("node", _archive);
+        await CreateAsync("shop", "ann");
+        await RunAsync("command", "DELETE FROM t", "--database", "shop");
+        JsonArray writes = [];
+        await Poll.UntilAsync(async () =>
+        {
+            var find = new TestTerminal();
+            return await find.RunAsync("archive", "find", _archive, "DELETE", "--database", "shop", "--json") == 0
+                && (writes = JsonNode.Parse(find.Out)!["writes"]!.AsArray()).Count > 0;
+        });
+        string[] undo = ["archive", "undo", _archive, $"{writes[0]!["index"]}", "--yes"];
+
+        await ExpectAsync(FailureCode.Usage, [.. undo, "--database-id", $"{Find("shop").Id.Value}"]);
+        await RunAsync([.. undo, "--database", "shop"]);
+
+        Assert.Equal("ann", await ReadAsync("shop"));
+        Assert.Contains("shop", (await RunAsync("archive", _archive)).Out, StringComparison.Ordinal);
+        Assert.Contains("omits: shop", (await RunAsync("archive", "verify", _archive)).Talk, StringComparison.Ordinal);
+        Assert.Contains(
+            "shop: restored",
+            (await RunAsync("archive", "verify", _archive, "--all")).Out,
+            StringComparison.Ordinal
+        );
+    }
+
+    private HostedDatabase Find(string name) => _databases(name)!;
+
+    // Creates the database as an earlier run would have, and lets the restore fail there.
+    private async Task InterruptAtAsync(string name, string[] restore)
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        (Terminal terminal, var globals) = (new TestTerminal().Terminal, new Globals());
+        var run = new Invocation(
+            GraftTree.Build(globals, terminal).Parse([.. restore, "--database", name, "--timeout", "4m", .. Login()]),
+            globals,
+            terminal
+        );
+        var reader = new ArchiveRestore();
+        using OpenArchive archive = reader.Open(run, _archive);
+        RestoreItem item = await reader.ReadOneAsync(run, archive, _scratch.PathOf("item.db"), token);
+        await DatabaseCalls.CreateAsync(run, name, NamedRestore.UnfinishedLimit, token, item.Request);
+        await RunAsync("command", "CREATE TABLE t(owner)", "--database", name);
+
+        Assert.Contains(
+            $"database {name}: ",
+            (await ExpectAsync(FailureCode.Refused, restore)).Talk,
+            StringComparison.Ordinal
+        );
+    }
+
+    private async Task CreateAsync(string name, string owner)
+    {
+        await RunAsync("database", "create", name, "--max-size", "64MiB");
+        await FillAsync(name, owner);
+    }
+
+    private async Task FillAsync(string name, string owner)
+    {
+        await RunAsync("command", $"CREATE TABLE t AS SELECT '{owner}' AS owner", "--database", name);
+        await RunAsync("user", "add", owner, "read", "--no-password", "--database", name);
+    }
+
+    private async Task<string> ReadAsync(string name) =>
+        (await RunAsync("query", "SELECT owner FROM t", "--csv", "--no-header", "--database", name)).Out.Trim();
+
+    private async Task ExpectOwnerAsync(string name, string owner)
+    {
+        Assert.Equal(owner, await ReadAsync(name));
+        Assert.Equal([owner], Find(name).Machine.Accounts.Accounts.Keys);
+        Assert.Equal(new DatabaseState(name, IsRetired: false, 64 << 20), Find(name).Machine.State);
+    }
+
+    private string[] Login() => ["-c", _address, "--secret-file", _scratch.PathOf("secret")];
+
+    private Task<TestTerminal> ExpectAsync(FailureCode code, params string[] typed) =>
+        new TestTerminal().ExpectAsync((int)code, [.. typed, .. Login(), "--timeout", "4m"]);
+
+    private Task<TestTerminal> RunAsync(params string[] typed) => ExpectAsync(0, typed);
+
+    private async Task<GraftServer> StartAsync(string name, string? archive)
+    {
+        var options = new ServerOptions
+        {
+            Found = true,
+            Archive = archive,
+            DataDirectory = _scratch.PathOf(name),
+            SecretFile = _scratch.PathOf("secret"),
+            Listen = new NodeAddress("127.0.0.1", 0),
+            DefaultTimeout = HangLimit.Duration,
+            ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
+        };
+        GraftServer server = await GraftServer.StartAsync(options, TestContext.Current.CancellationToken);
+        (_address, _databases) = ($"{server.Address}", server.Databases!.Find);
+        return server;
+    }
+}
