@@ -261,8 +261,10 @@ internal sealed class NamedRestore(
 
                     json.WriteEndArray();
                     space.Write(json);
-                }) : $"plan: restore {Words.Count(remaining.Count, "database")} " + $"into cluster {connection.Client.Cluster}\n" + string.Concat(items.Select(item => $"  {ActionFor(item)} {item.Name}, {Words.Bytes(item.Bytes)}\n")) + $"{space.Describe()}nothing was changed\n");
+                }) : $"plan: restore {Words.Count(remaining.Count, "database")} " + $"into cluster {connection.Client.Cluster}\n" + string.Concat(items.Select(LineFor)) + $"{space.Describe()}nothing was changed\n");
         return null;
+
+        string LineFor(RestoreItem item) => $"  {ActionFor(item)} {item.Name}, {Words.Bytes(item.Bytes)}\n";
 
         string ActionFor(RestoreItem item) =>
             !remaining.Contains(item) ? "skip"
@@ -286,7 +288,7 @@ internal sealed class NamedRestore(
         );
         run = run.ForGroup(created.Id);
         string result = await replace(run, given, item with { IsCreated = true }, cancellation);
-        await DatabaseCalls.SetMaxSizeAsync(run, item.Archived?.State?.MaxBytes ?? 0, cancellation);
+        await MaxSizeSetting.WriteAsync(run, item.Archived?.State?.MaxBytes ?? 0, cancellation);
         return result;
     }
 }
