@@ -85,16 +85,9 @@ internal sealed class ClusterBackend(Cluster cluster) : ISqlBackend
         {
             return await send(request, cancellation);
         }
-        catch (RejectedException rejected) when (Cluster.MayBeDropped(rejected))
+        catch (RejectedException rejected) when (rejected.Reason == RejectReason.NoSuchGroup)
         {
-            Cluster old = Cluster;
-            old.ForgetResponse();
             Cluster = await reconnect(cancellation);
-            if (Cluster.Identity == old.Identity)
-            {
-                throw;
-            }
-
             return await send(request, cancellation);
         }
     }

@@ -175,8 +175,7 @@ internal sealed class ClusterSource(
             );
             return !known.IsDropped;
         }
-        catch (RejectedException rejected)
-            when (known.MayBeDropped(rejected) && (known.Id != default || rejected.Reason == RejectReason.NoSuchGroup))
+        catch (RejectedException rejected) when (known.IsNamed && rejected.Reason == RejectReason.NoSuchGroup)
         {
             // The name may have a new database, even if it was created only after a shared probe had begun.
             return false;

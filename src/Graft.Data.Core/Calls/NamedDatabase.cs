@@ -59,10 +59,9 @@ internal sealed class NamedDatabase(GraftConnectionStringBuilder settings, Clust
                 await cluster.QueryAsync(query, ReadConsistency.Linearizable, timeout, cancellation);
                 return cluster.Identity.Group;
             }
-            catch (RejectedException rejected) when (!isRetry && cluster?.MayBeDropped(rejected) == true)
+            catch (RejectedException) when (!isRetry && cluster is { IsDropped: true })
             {
                 // The pooled client may belong to an earlier database of this name.
-                cluster.ForgetResponse();
             }
             catch (RejectedException rejected) when (rejected.Reason == RejectReason.NoSuchGroup)
             {
