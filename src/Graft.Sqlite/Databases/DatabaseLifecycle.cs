@@ -161,7 +161,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
             );
         }
 
-        if (first.Group.Members.Members.Any(static member => member.IsWitness))
+        if (Array.Exists(first.Group.Members.Members.ToArray(), static member => member.IsWitness))
         {
             throw new DatabaseException(
                 DatabaseError.Unsupported,
