@@ -163,7 +163,7 @@ internal sealed class ArchiveInput
 
         if (!run.IsDatabaseSelected)
         {
-            OtherDatabases.Report(
+            GroupLabels.ReportOmitted(
                 run,
                 (await databases.ListExistingAsync(cancellation)).ConvertAll(static each => each.Label)
             );

@@ -7,8 +7,6 @@ namespace Graft.Cli;
 /// <summary>Names the databases that a command knows only as Raft groups.</summary>
 internal static class GroupLabels
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
-
     /// <summary>Returns a lookup of the groups' names; null if none is a database, or the query fails.</summary>
     internal static async Task<Func<GroupId, string?>?> TryQueryAsync(
         Invocation run,
@@ -21,11 +19,11 @@ internal static class GroupLabels
             return null;
         }
 
-        using var deadline = new CancellationTokenSource(Timeout, run.Terminal.Time);
+        using var deadline = new CancellationTokenSource(run.Timeout, run.Terminal.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, deadline.Token);
         try
         {
-            IReadOnlyList<DatabaseInfo> all = await DatabaseCalls.ListAsync(run, either.Token);
+            IReadOnlyList<DatabaseInfo> all = await DatabaseCalls.ListAsync(run, either.Token, isStale: true);
             return id => all.FirstOrDefault(each => each.Id == id && each.Name.Length > 0)?.Name;
         }
         catch (Exception failure)
@@ -41,21 +39,32 @@ internal static class GroupLabels
     {
         if (
             !run.IsDatabaseSelected
-            && await OtherGroups.TryConnectAsync(run, node, Timeout, cancellation) is { } open
+            && await OtherGroups.TryConnectAsync(run, node, run.Timeout, cancellation) is { } open
             && await OtherGroups.TryCallAsync(
                 open,
                 CallMethod.ListKnownGroups,
                 GraftNode.DefaultGroup,
                 [],
-                Timeout,
+                run.Timeout,
                 cancellation
             )
                 is { Status: ReplyStatus.Done } reply
             && GroupList.TryRead(reply.Body.Span)?.Where(GroupNames.IsAssigned).ToArray() is [_, ..] omitted
         )
         {
-            string names = MemberText.Groups(omitted, await TryQueryAsync(run, omitted, cancellation));
-            run.Inform($"this command covered only the default database, and omitted {names}; use --database");
+            Func<GroupId, string?>? nameOf = await TryQueryAsync(run, omitted, cancellation);
+            ReportOmitted(run, Array.ConvertAll(omitted, id => nameOf?.Invoke(id) ?? $"ID {id.Value}"));
+        }
+    }
+
+    /// <summary>Warns even with <c>--quiet</c>, because a scheduled backup may predate the databases.</summary>
+    internal static void ReportOmitted(Invocation run, IReadOnlyList<string> names)
+    {
+        if (names.Count > 0)
+        {
+            bool hasAll = run.Typed.CommandResult.Command.Options.Any(static option => option.Name == "--all");
+            run.Warn($"this command covers only the default database, and omits: {string.Join(", ", names)}");
+            run.Warn($"use --database NAME to select one{(hasAll ? ", or --all" : "")}");
         }
     }
 }

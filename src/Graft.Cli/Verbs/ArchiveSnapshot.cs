@@ -67,7 +67,7 @@ internal static class ArchiveSnapshot
                     : $"stored a snapshot at entry {Words.Number(index)} in {PlainText.Of(place)} "
                         + $"({Words.Bytes(bytes)})\n"
                 );
-                await OtherDatabases.ReportAsync(run, cancellation);
+                await GroupLabels.ReportOmittedAsync(run, http.Node, cancellation);
                 return 0;
             }
         );

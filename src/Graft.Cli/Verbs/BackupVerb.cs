@@ -126,7 +126,7 @@ internal static class BackupVerb
                 run.Inform($"to back up everything: {run.Terminal.Name} backup --all DIRECTORY");
             }
 
-            await OtherDatabases.ReportAsync(run, cancellation, isStale);
+            await GroupLabels.ReportOmittedAsync(run, backup.Node, cancellation);
             return 0;
         });
     }

@@ -247,21 +247,27 @@ internal sealed class NamedRestore(
             return remaining;
         }
 
-        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("DatabasesRestorePlan", json =>
-                {
-                    json.WriteStartArray("databases");
-                    foreach (RestoreItem item in items)
-                    {
-                        json.WriteStartObject();
-                        json.WriteString("name", item.Name);
-                        json.WriteString("action", ActionFor(item));
-                        json.WriteNumber("bytes", item.Bytes);
-                        json.WriteEndObject();
-                    }
+        string document = JsonText.OfKind("DatabasesRestorePlan", json =>
+        {
+            json.WriteStartArray("databases");
+            foreach (RestoreItem item in items)
+            {
+                json.WriteStartObject();
+                json.WriteString("name", item.Name);
+                json.WriteString("action", ActionFor(item));
+                json.WriteNumber("bytes", item.Bytes);
+                json.WriteEndObject();
+            }
 
-                    json.WriteEndArray();
-                    space.Write(json);
-                }) : $"plan: restore {Words.Count(remaining.Count, "database")} " + $"into cluster {connection.Client.Cluster}\n" + string.Concat(items.Select(LineFor)) + $"{space.Describe()}nothing was changed\n");
+            json.WriteEndArray();
+            space.Write(json);
+        });
+        string text =
+            $"plan: restore {Words.Count(remaining.Count, "database")} "
+            + $"into cluster {connection.Client.Cluster}\n"
+            + string.Concat(items.Select(LineFor))
+            + $"{space.Describe()}nothing was changed\n";
+        await run.Terminal.Out.WriteAsync(run.IsJson ? document : text);
         return null;
 
         string LineFor(RestoreItem item) => $"  {ActionFor(item)} {item.Name}, {Words.Bytes(item.Bytes)}\n";

@@ -181,7 +181,7 @@ internal static class RestoreVerb
             }
             else if (item is null)
             {
-                await OtherDatabases.ReportAsync(run, cancellation);
+                await GroupLabels.ReportOmittedAsync(run, run.Seeds.Addresses[0], cancellation);
             }
 
             if (
