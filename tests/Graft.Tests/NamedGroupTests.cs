@@ -93,8 +93,9 @@ public sealed class NamedGroupTests
             await CompactAsync(world);
 
             GraftNode added = await world.StartAsync("d", "a");
-            world.Configure = static (_, options) => options.JoinAs = MemberKind.Witness;
-            Exception refused = await Assert.ThrowsAnyAsync<GraftException>(() => world.StartAsync("e", "a"));
+            world.Configure = static (_, options) =>
+                (options.JoinAs, options.JoinTimeout) = (MemberKind.Witness, TimeSpan.FromSeconds(2));
+            Exception refused = await Assert.ThrowsAsync<JoinRejectedException>(() => world.StartAsync("e", "a"));
 
             Assert.Contains("can't have a witness", refused.Message, StringComparison.Ordinal);
             await world.World.UntilAsync(
@@ -125,6 +126,28 @@ public sealed class NamedGroupTests
             Assert.Equal([kept, again], node.NamedGroups.List().Select(static each => each.Id));
             Assert.Equal((true, false), (node.NamedGroups.IsDeleted(deleted), node.NamedGroups.IsDeleted(lost)));
             Assert.Equal("2:x"u8.ToArray(), await WriteAsync(node, kept));
+        });
+
+    [Fact]
+    public void A_recovered_group_without_a_registration_is_listed_until_it_is_deleted() =>
+        Play(async world =>
+        {
+            GroupId id = GroupNames.FirstIdOf(Epoch.First);
+            world.Nodes["a"].Runtime.FindOrCreate(id)!.Bootstrap(world.Leader.Group().Members, isFirst: true);
+            await WriteAsync(world.Nodes["a"], id);
+            Assert.Empty(world.Nodes["a"].NamedGroups.ListUnregistered());
+            await world.StopAsync("c");
+            await world.StopAsync("b");
+            await world.StopAsync("a");
+
+            ClusterRecovery.Plan([world.Disks["a"]]).Apply();
+            GraftNode node = await world.StartAsync("a");
+            await node.NamedGroups.CatchUpAsync(default, Token);
+
+            Assert.Equal([id], node.NamedGroups.ListUnregistered());
+            await DeleteAsync(node, id);
+            Assert.Empty(node.NamedGroups.ListUnregistered());
+            await world.World.UntilAsync(() => !_files.Contains(("a", id)), "the files are deleted");
         });
 
     [Fact]
@@ -183,6 +206,7 @@ public sealed class NamedGroupTests
             Dictionary<GroupId, string> reachable = ReachableGroups.From(node);
             Assert.True(reachable.Count is > 0 and < 20, string.Join('\n', reachable.Values.Take(20)));
             Assert.Empty(_files);
+            Assert.Equal([GraftNode.DefaultGroup], node.Runtime.Snapshots.ListGroups());
             Assert.InRange(node.Runtime.Registry.Size, 1, 32);
             Assert.InRange(CountFiles(world.Disks["b"], ""), 1, 12);
         });

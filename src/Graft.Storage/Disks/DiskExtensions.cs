@@ -16,6 +16,13 @@ internal static class DiskExtensions
         }
     }
 
+    /// <summary>Deletes an empty directory on the disks that can. <see cref="IDisk"/> has no such call.</summary>
+    internal static void DeleteIfEmpty(this IDisk disk, string directory)
+    {
+        (disk as FileDisk)?.TryDeleteDirectory(directory);
+        (disk as MemoryDisk)?.TryDeleteDirectory(directory);
+    }
+
     /// <summary>Reads a small file, up to a maximum length.</summary>
     /// <returns>The contents, or an empty span if the file does not exist.</returns>
     internal static ReadOnlySpan<byte> ReadIfExists(this IDisk disk, string path, int bytesMax)

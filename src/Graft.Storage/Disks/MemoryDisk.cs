@@ -127,6 +127,18 @@ public sealed class MemoryDisk : IDisk
         }
     }
 
+    /// <summary>Deletes a directory, if it is empty.</summary>
+    internal void TryDeleteDirectory(string directory)
+    {
+        lock (_lock)
+        {
+            if (ListFiles(directory).Count + ListDirectories(directory).Count == 0)
+            {
+                _directories.Remove(directory);
+            }
+        }
+    }
+
     /// <inheritdoc/>
     public void FlushDirectory(string directory)
     {

@@ -210,7 +210,7 @@ public sealed partial class SnapshotStore
             if (!_claims.Any(claim => claim.StartsWith($"{directory}/", StringComparison.Ordinal)))
             {
                 _durable.Remove(group);
-                (_disk as FileDisk)?.TryDeleteDirectory(directory);
+                _disk.DeleteIfEmpty(directory);
             }
         }
     }

@@ -128,7 +128,7 @@ public sealed class RaftNode<TMachine, TCommand, TResult> : IRaftNode<TMachine, 
         return result;
     }
 
-    // GraftNode.Group would start an empty group for a mistyped ID, and calls would wait for its leader in vain.
+    // GraftNode.Group would start an empty group for a mistyped ID, and calls would then time out.
     private async ValueTask<GraftGroup> FindGroupAsync(CancellationToken cancellation)
     {
         GraftNode node = await _hosted.UntilUpAsync(cancellation);
