@@ -52,20 +52,6 @@ internal sealed class Attempts(NodeClock clock, TimeSpan timeout, CancellationTo
         }
     }
 
-    /// <summary>Waits briefly, or until a task completes.</summary>
-    internal async Task PauseAsync(Task signal)
-    {
-        try
-        {
-            await (
-                signal.IsCompleted
-                    ? Task.Delay(Pause, clock.Time, cancellation)
-                    : signal.WaitAsync(Pause, clock.Time, cancellation)
-            );
-        }
-        catch (TimeoutException)
-        {
-            // The caller checks its condition again.
-        }
-    }
+    /// <summary>Waits before local state is checked again.</summary>
+    internal Task PauseAsync() => Task.Delay(Pause / 4, clock.Time, cancellation);
 }

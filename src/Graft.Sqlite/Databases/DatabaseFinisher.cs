@@ -25,6 +25,9 @@ internal sealed class DatabaseFinisher(DatabaseHost host) : IAsyncDisposable
 
     internal void Start() => _running = host.Node.Runtime.RunUntilStopAsync(() => RunAsync(_stopping.Token));
 
+    // WaitAsync on the signal itself would complete on the thread pool, outside of a simulation.
+    private static async Task InContextAsync(Task signal) => await signal;
+
     private void Stop() => _stopping.Cancel();
 
     private async Task RunAsync(CancellationToken stopping)
@@ -39,9 +42,9 @@ internal sealed class DatabaseFinisher(DatabaseHost host) : IAsyncDisposable
             {
                 Task changed = host.Node.NamedGroups.Changed;
                 bool hasNone = host.Machines.Count == 1 && host.Node.NamedGroups.List().Count == 0;
-                await (hasNone ? changed.WaitAsync(stopping) : Task.Delay(Interval, Time, stopping));
+                await (hasNone ? InContextAsync(changed).WaitAsync(stopping) : Task.Delay(Interval, Time, stopping));
                 finishing.RemoveAll(static each => each.Work.IsCompleted);
-                foreach (HostedDatabase database in host.Node.Group().HasLeaderRole ? host.All : [])
+                foreach (HostedDatabase database in host.All[0].Group.HasLeaderRole ? host.All : [])
                 {
                     if (!database.IsOpen && !finishing.Exists(each => each.Database == database))
                     {

@@ -256,7 +256,7 @@ internal sealed class DatabaseHost : IAsyncDisposable
                 );
             }
 
-            await attempts.PauseAsync(found.Machine.Named.Known);
+            await attempts.PauseAsync();
         }
 
         return found is { IsRetired: false } ? found : null;

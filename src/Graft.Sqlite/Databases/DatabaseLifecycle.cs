@@ -212,7 +212,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
                 );
             }
 
-            await attempts.PauseAsync(Registry.Changed);
+            await attempts.PauseAsync();
         }
     }
 

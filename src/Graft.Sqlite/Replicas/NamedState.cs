@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>A named database's state as of this node's applied log. Ends the work of a retired one. Thread-safe.</summary>
+/// <summary>A named database's state as of this node's applied log. Thread-safe.</summary>
 /// <param name="activity">The database's running work.</param>
 /// <param name="isNamed">See <see cref="SqliteOptions.IsNamed"/>.</param>
 #pragma warning disable CA1001 // The source has no timer, and its token outlives the state machine.
@@ -8,14 +8,10 @@ internal sealed class NamedState(ActivityMonitor activity, bool isNamed)
 #pragma warning restore CA1001
 {
     private readonly CancellationTokenSource _retired = new();
-    private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile DatabaseState? _current;
 
     /// <summary>Null for the default database, and until a named one is open.</summary>
     internal DatabaseState? Current => _current;
-
-    /// <summary>Completes once the database is open or retired.</summary>
-    internal Task Known => _known.Task;
 
     internal CancellationToken Retired => _retired.Token;
 
@@ -29,11 +25,6 @@ internal sealed class NamedState(ActivityMonitor activity, bool isNamed)
     internal void Publish(DatabaseState? state)
     {
         _current = state;
-        if (state is not null)
-        {
-            _known.TrySetResult();
-        }
-
         if (isNamed && state is { IsRetired: true })
         {
             _ = EndWorkAsync();

@@ -81,7 +81,8 @@ internal sealed class HostCluster(MemoryCluster world, string root)
 
     private async Task RunAsync(Func<HostCluster, Task> story)
     {
-        world.Configure = static (_, options) => (options.CommandBytesMax, options.SegmentBytes) = (1 << 20, 16 << 20);
+        world.Configure = static (_, options) =>
+            (options.CommandBytesMax, options.SegmentBytes, options.LogCacheBytes) = (1 << 20, 5 << 20, 9 << 20);
         world.Around = (node, _) => this[node].Default;
         world.Others = (node, id) => this[node].CreateMachine(id);
         world.ChangeSeams = (node, seams) =>
