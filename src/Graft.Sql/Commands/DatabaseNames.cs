@@ -19,7 +19,5 @@ internal static class DatabaseNames
             ? $"The database name '{name}' is reserved, because it is part of libSQL's URLs. Use another name."
         : null;
 
-#pragma warning disable CA1308 // Valid names are ASCII, and are displayed in lower case.
     internal static string Normalize(string name) => IsDefault(name) ? Default : name.ToLowerInvariant();
-#pragma warning restore CA1308
 }

@@ -4,7 +4,7 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>The steps of a creation or a drop that write to the database's own log.</summary>
-/// <remarks>Any node may run a step, at any time and repeatedly. A step does nothing once the group is deleted.</remarks>
+/// <remarks>Any node may run a step repeatedly. A step does nothing once the group is deleted.</remarks>
 internal sealed class DatabaseSteps(DatabaseHost host, GroupId id, Attempts attempts)
 {
     // Each attempt to retire a database stops the write that is running, but more long writes may be queued.

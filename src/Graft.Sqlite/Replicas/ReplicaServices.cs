@@ -25,9 +25,6 @@ internal sealed class ReplicaServices
     internal ReplicaServices(SqliteOptions options, Func<IReplica?> current)
     {
         (Options, _current) = (options, current);
-#pragma warning disable RS0030 // The only fallback to the system clock, used to time queries.
-        Time = options.Time ?? TimeProvider.System;
-#pragma warning restore RS0030
         Queries = new QueryService(() => ForClient(_readers), Accounts, Suspect, NewAnswer, Time, options.Inline)
         {
             RecentResults = options.IsNamed ? new(NamedRecentResults) : new(),
@@ -70,7 +67,9 @@ internal sealed class ReplicaServices
 
     internal SqliteOptions Options { get; }
 
-    internal TimeProvider Time { get; }
+#pragma warning disable RS0030 // The only fallback to the system clock, used to time queries.
+    internal TimeProvider Time => Options.Time ?? TimeProvider.System;
+#pragma warning restore RS0030
 
     /// <summary>SQLite's share of the node's memory budget; null if the node has no budget.</summary>
     internal SqliteMemory? Memory => Budgets.Memory;

@@ -187,6 +187,19 @@ public sealed class TimeLimitTests
         Assert.Empty(database.Machine.Activity.List(includesSql: false));
     }
 
+    [Fact]
+    public async Task A_drop_stops_the_write_that_it_would_wait_for()
+    {
+        await using TestDatabase database = await OpenAsync();
+        await database.ReopenAsync(static options => options with { IsNamed = true });
+        Task<SqlAnswer> write = Task.Run(() => database.ExecuteAsync(Endless), TestContext.Current.CancellationToken);
+        await Poll.UntilAsync(() => database.Machine.Activity.List(includesSql: false).Length > 0);
+
+        ((ICommandGate)database.Machine).Admit(new DatabaseChange(DatabaseChangeKind.Retire).Encode());
+
+        Assert.Equal(StopReasons.Dropped.Message, (await write).Refusal?.Message);
+    }
+
     private static async Task<SqlAnswer> InTransactionAsync(TestDatabase database, SqlRequest request, TimeSpan limit)
     {
         OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
