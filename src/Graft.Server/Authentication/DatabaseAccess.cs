@@ -37,7 +37,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
         }
     }
 
-    private bool HasNames => host is { Lifecycle.Unsupported: null };
+    private bool HasNames => host is { Lifecycle.RunsApplication: false };
 
     /// <summary>Returns a connection's database: null for the default one, and zero for an unknown name.</summary>
     internal static GroupId? SelectionOf(Hello hello) => hello.Group == GraftNode.DefaultGroup ? null : hello.Group;
