@@ -15,6 +15,8 @@ internal static class Sample
 
     internal static ArchiveKey Key(byte of) => new([.. Enumerable.Repeat(of, ArchiveKey.Bytes)]);
 
+    internal static GroupId NamedGroup(int number) => new((1UL << 52) + (1UL << 32) + 1 + (ulong)number);
+
     internal static TailName Tail(ulong number) => new(Cluster, Noon, new NodeId(7), number);
 
     /// <summary>Creates a command entry timestamped the given number of seconds after noon.</summary>

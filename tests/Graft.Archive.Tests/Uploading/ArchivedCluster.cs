@@ -96,7 +96,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     /// <summary>Adds a named database: another log on the same nodes, which needs no disposal.</summary>
     internal ArchivedCluster Create(string name, int leader)
     {
-        _named.Add(new(this, new(GroupNames.FirstIdOf(Epoch).Value + (ulong)_named.Count), name, leader));
+        _named.Add(new(this, Sample.NamedGroup(_named.Count), name, leader));
         return _named[^1];
     }
 

@@ -1,5 +1,4 @@
 using Graft.Consensus;
-using Graft.Network;
 
 namespace Graft.Archive.Tests;
 
@@ -86,7 +85,7 @@ public sealed class DatabaseMarkersTests : IDisposable
 
     private async Task<GroupId> CreateAsync()
     {
-        var id = new GroupId(GroupNames.FirstIdOf(_epoch).Value + (ulong)_created.Count);
+        GroupId id = Sample.NamedGroup(_created.Count);
         _created.Add(id);
         _store.Objects[$"{new LogName(Sample.Cluster, id, _epoch, new(1), new(2), _time.Now)}"] = [];
         await PassAsync(hours: 1);
