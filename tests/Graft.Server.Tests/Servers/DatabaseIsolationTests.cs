@@ -156,7 +156,7 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
             }
         }
 
-        Assert.Equal(owner == "blog" ? [] : ["Describe", "Ready", "ListMembers"], permitted);
+        Assert.Equal(owner == "blog" ? "" : "Describe Ready ListMembers", string.Join(' ', permitted));
         Assert.Null(await CallAsync(connection, CallMethod.Read, other.Id, Read));
     }
 
