@@ -166,7 +166,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
         {
             throw new RejectedException(
                 RejectReason.Unauthorized,
-                $"This connection belongs to another database than {group}. Connect to that database with one of its accounts."
+                $"This connection can't access {group}. Select that database, and log in with one of its accounts."
             );
         }
 
