@@ -254,7 +254,7 @@ public sealed class NamedRestoreTests : IDisposable
     private string[] Login() => ["-c", _address, "--secret-file", _scratch.PathOf("secret")];
 
     private Task<TestTerminal> ExpectAsync(FailureCode code, params string[] typed) =>
-        new TestTerminal().ExpectAsync((int)code, [.. typed, .. Login(), "--timeout", "4m"]);
+        new TestTerminal().ExpectAsync((int)code, [.. typed, .. Login()]);
 
     private Task<TestTerminal> RunAsync(params string[] typed) => ExpectAsync(0, typed);
 
