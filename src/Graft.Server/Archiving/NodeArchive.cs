@@ -59,6 +59,14 @@ internal sealed class NodeArchive : IAsyncDisposable
         (_settings, _data, _store, _keys, _log, _time) = (settings, data, store, keys, log, time);
         var file = new ArchiveNotesFile(settings.DataDirectory, "archive-encrypted", store.Location);
         _encryption = new EncryptionMarker(file, data.Id, hasKey: keys.Current is not null);
+
+        // Set before the node starts, because it may finish an interrupted drop at once.
+        if (data.Databases is { } host)
+        {
+            host.Lifecycle.Seal = (database, cancellation) =>
+                Volatile.Read(ref _archiver)?.SealForDropAsync(Find(database.Id), cancellation)
+                ?? throw new ArchiveException(ArchiveError.Away, "The node is still starting.");
+        }
     }
 
     /// <summary>The archive's location, without credentials.</summary>
@@ -186,9 +194,6 @@ internal sealed class NodeArchive : IAsyncDisposable
         _node = node;
         _reader = new InventoryReader(_store, node.Cluster, _keys);
         Volatile.Write(ref _archiver, new ClusterArchiver(location, node.Id, ListGroups, _needed, options, _time));
-        _data
-            .Databases
-            ?.Lifecycle.Seal = (database, cancellation) => _archiver!.SealForDropAsync(Find(database.Id), cancellation);
         _watching = _data.Check is { } check ? Task.WhenAll(WatchAsync(), CheckDatabasesAsync(check)) : WatchAsync();
     }
 
