@@ -64,7 +64,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
     /// <param name="mayBeOutdated">Whether to catch up even if this node has an open database of that name.</param>
     /// <param name="timeout">The timeout.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    /// <exception cref="OverloadedException">This node couldn't tell in time.</exception>
+    /// <exception cref="OverloadedException">The lookup timed out.</exception>
     internal async ValueTask<HostedDatabase?> ResolveAsync(
         DatabaseSelector selector,
         bool mayBeOutdated,

@@ -25,7 +25,7 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
 
     internal bool IsDefault => DatabaseNames.IsDefault(Name) && (Id is null || Id == GraftNode.DefaultGroup);
 
-    /// <summary>The error message if there is no such database.</summary>
+    /// <summary>The error message for a missing database.</summary>
     internal string NotFound =>
         Id is { } id
             ? $"the database with ID {Format(id)} was dropped, or never existed; select a database by name"
