@@ -37,6 +37,9 @@ public sealed class SizeLimitTests
             }
 
             AssertFull(full);
+
+            // A node publishes applied writes at the latest before a read.
+            await ReadAsync(shop, "SELECT 1");
             Assert.InRange(shop.Machine.UsedBytes, Limit * 9 / 10, Limit);
             for (int left = 30; left > 0; left -= rowsPerDeletion)
             {
@@ -141,6 +144,7 @@ public sealed class SizeLimitTests
             async Task<SqlFailure?> LoadAsync(string sql)
             {
                 Assert.Null(await WriteAsync(source, sql));
+                await ReadAsync(source, "SELECT 1");
                 using var file = new MemoryStream();
                 await source.Machine.BackupAsync(file, vacuum: false, CancellationToken.None);
                 file.Position = 0;
