@@ -1,10 +1,10 @@
-using System.Data;
 using System.Transactions;
 using Graft.Network;
 using Graft.Sqlite;
 using Graft.Testing;
 using Graft.Tests.Support;
 using Graft.TestServer;
+using ConnectionState = System.Data.ConnectionState;
 
 namespace Graft.Data.Tests;
 
