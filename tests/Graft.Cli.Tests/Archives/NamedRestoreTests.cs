@@ -117,8 +117,8 @@ public sealed class NamedRestoreTests : IDisposable
         Assert.Equal(["root"], server.Database.Machine.Accounts.Accounts.Keys);
 
         // A registered database without data must not be left out silently.
-        Directory.Delete(Path.Join(lostObjects, NameText.Tail), recursive: true);
-        Directory.Delete(Path.Join(lostObjects, NameText.Databases), recursive: true);
+        Directory.Delete(Path.Join(lostObjects, Graft.Archive.NameText.Tail), recursive: true);
+        Directory.Delete(Path.Join(lostObjects, Graft.Archive.NameText.Databases), recursive: true);
         Directory.Delete(Directory.GetDirectories(lostObjects, "001*").Min(StringComparer.Ordinal)!, recursive: true);
         string[] export =
         [
