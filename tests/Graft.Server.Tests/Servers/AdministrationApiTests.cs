@@ -73,7 +73,7 @@ public sealed class AdministrationApiTests : IAsyncLifetime
         MemberReport report = new(member.Id, null, null, "It didn't answer in time.");
         var timeline = new Timeline(TimeProvider.System);
         var cluster = new ClusterView(a.Server.Node, a.Server.Address, new ServerOptions(), timeline);
-        var nodes = new StatusReport(cluster, null!, null!);
+        var nodes = new StatusReport(cluster, new NoDatabase(), null!, null!);
 
         Assert.True(cluster.IsReachable(status, member.Id));
         Assert.True((bool)nodes.OfNode(status, view, null, member, "http")["reachable"]!);
