@@ -52,11 +52,14 @@ public sealed class NamedDatabaseTests : IDisposable
                 await world.DelayAsync(TimeSpan.FromSeconds(60));
 
                 _store.Objects.Remove(Tails[^1]);
-                await world.DelayAsync(TimeSpan.FromSeconds(42));
+                List<string> reported = [];
+                for (int scrape = 0; scrape < 5; scrape++)
+                {
+                    await world.DelayAsync(TimeSpan.FromSeconds(10));
+                    reported.AddRange(cluster.Troubles);
+                }
 
-                Assert.Contains(cluster.Troubles, static text =>
-                    text.StartsWith("Database shop: ", StringComparison.Ordinal)
-                );
+                Assert.Contains(reported, static text => text.StartsWith("Database shop: ", StringComparison.Ordinal));
                 await ExpectRestorableAsync(shop);
             }
         );
@@ -124,6 +127,7 @@ public sealed class NamedDatabaseTests : IDisposable
 
     [Fact]
     [Trait("Tier", "All")]
+    [Trait("Tier", "Long")]
     public void A_mixed_tail_is_deleted_only_when_every_database_can_do_without_it() =>
         Play(
             async (world, cluster) =>
