@@ -73,6 +73,15 @@ internal sealed class Connection : IAsyncDisposable
                 : null;
             if (FailureMap.Of(thrown, kind, _run.Seeds, timeout, seen) is { } failure)
             {
+                // Only a missing default group suggests another version.
+                if (
+                    thrown is RejectedException { Reason: RejectReason.NoSuchGroup }
+                    && _run.Selection is not { Name: null, Id: null }
+                )
+                {
+                    failure = failure with { Code = FailureCode.Refused, Message = "the database was not found" };
+                }
+
                 failure = FailureMap.WithConnectAdvice(
                     failure,
                     Client.ListConnectErrors(),
