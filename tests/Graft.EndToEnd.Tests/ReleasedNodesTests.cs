@@ -170,7 +170,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         Assert.Equal("01122", string.Concat(shell.Out.Where(char.IsAsciiDigit)));
     }
 
-    // Only the last node runs the release. It must not serve the default database in the place of a named one.
+    // Only the last node runs the release. It must not serve the default database instead of a named one.
     private async Task AssertNoDatabaseCanBeCreatedAsync()
     {
         GraftCommand early = await _nodes.ExpectAsync(6, "database", "create", "shop", "-c", _nodes.Addresses[0]);

@@ -59,6 +59,18 @@ internal sealed class Connection : IAsyncDisposable
             await using WaitNotice notice = WaitNotice.Begin(_run, $"waiting for {_run.Seeds}");
             return await call(Client, cancellation);
         }
+        catch (RejectedException missing)
+            when (missing.Reason == RejectReason.NoSuchGroup && (_run.Database is not null || Client.IsDropped))
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "the database was not found")
+                {
+                    Facts = [missing.Message.TrimEnd('.')],
+                    Outcome = kind == CallKind.Read ? Outcome.None : Outcome.NotApplied,
+                    Hints = [$"graft database list{_run.Seeds.CommandSuffix}"],
+                }
+            );
+        }
         catch (Exception thrown)
             when (thrown is GraftException or OperationCanceledException or Sqlite.SqlFormatException)
         {

@@ -329,7 +329,6 @@ internal static class FailureMap
         reason switch
         {
             RejectReason.TooLarge => "the request is too large for the cluster",
-            RejectReason.NoSuchGroup => "the database or group was not found",
             RejectReason.DiskFull => "the leader's disk is full",
             RejectReason.OtherCluster => "the node at that address belongs to a different cluster",
             RejectReason.Removed => "the node at that address was removed from its cluster",
