@@ -34,6 +34,10 @@ install_npm() {
   npm ci --ignore-scripts --no-audit --no-fund
 }
 
+install_debian() {
+  dpkg --status "$@" >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"
+}
+
 # Extracts Debian packages without starting their services.
 unpack_debian() {
   local package
@@ -124,10 +128,13 @@ prepare() {
     # Debian 12 has promtool in the prometheus package, and later releases package it separately. conda-forge lacks it.
     promtool) cached "$1" unpack_debian '?or(?exact-name(promtool),?exact-name(prometheus))' ;;
     mediawiki)
-      local php=(php-cli php-sqlite3 php-intl php-mbstring php-xml)
-      dpkg --status "${php[@]}" >/dev/null ||
-        DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${php[@]}"
+      install_debian php-cli php-sqlite3 php-intl php-mbstring php-xml
       cached "$1" unpack_debian mediawiki mediawiki-classes
+      ;;
+    spatialite)
+      # Also SQLite's shell and headers, to compare results and to compile an extension.
+      install_debian libsqlite3-mod-spatialite libsqlite3-dev sqlite3
+      path=/usr/lib/x86_64-linux-gnu/mod_spatialite.so
       ;;
     gitea) cached "$1" install_conda gitea ;;
     wagtail) cached "$1" create_wagtail_site ;;
@@ -143,7 +150,7 @@ mkdir -p artifacts/prepared
 for item in "$@"; do
   rm -f "artifacts/prepared/$item"
   case $item in
-    archive | deb | image | tool | nuget | released-deb-* | promtool | mediawiki | gitea | wagtail | identity)
+    archive | deb | image | tool | nuget | released-deb-* | promtool | mediawiki | spatialite | gitea | wagtail | identity)
       # On other platforms, the tests that need these are skipped.
       [[ $(uname -sm) == "Linux x86_64" ]] || continue
       ;;

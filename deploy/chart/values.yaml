@@ -47,6 +47,10 @@ serviceAccount:
 # replicas.
 restartWaitSeconds: 600
 
+# SQLite extensions, such as [vec@0.1.9=/extensions/vec0.so] (docs/server/extensions.md). The files must be in the
+# image, or on a volume in extraVolumes.
+extensions: []
+
 # Additional arguments of graft start, such as [--webhook-host, hooks.example.org]. Each must be a string, so quote
 # numbers, "on" and "off".
 extraArgs: []

@@ -15,5 +15,11 @@ if (args is [SuperviseVerb.Name, ..])
     return SuperviseVerb.Run(args[1..]);
 }
 
+if (args is [ExtensionProbe.Name, var extension, var library])
+{
+    await Console.Out.WriteAsync(ExtensionProbe.Run(extension, library));
+    return 0;
+}
+
 ProcessMemory.Claim();
 return await GraftProgram.RunAsync(args, Terminal.OfMachine());

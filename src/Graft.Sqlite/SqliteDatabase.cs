@@ -138,7 +138,9 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     {
         CallerContext.Leave();
         ThrowIfUnreadable(source);
-        (Stream? converted, string? refusal) = await Machine.ConvertAsync(source, cancellation);
+        await CatchUpWithExtensionsAsync(cancellation);
+        List<string> warnings = [];
+        (Stream? converted, string? refusal) = await Machine.ConvertAsync(source, warnings, cancellation);
         if (refusal is not null)
         {
             var failure = new SqlFailure(SqlFailure.OfRequest, ResultCode.Error, refusal);
@@ -161,7 +163,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         {
             try
             {
-                return await SendAsync(
+                SqlWritten written = await SendAsync(
                     sender,
                     sent,
                     lifetime,
@@ -171,6 +173,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
                     cancellation,
                     BeforeEndAsync
                 );
+                return written with { Warning = warnings.Count > 0 ? string.Join('\n', warnings) : null };
             }
             catch (RejectedException aborted)
                 when (aborted.Reason == RejectReason.TimedOut

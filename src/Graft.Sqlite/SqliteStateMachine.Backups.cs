@@ -85,16 +85,35 @@ public sealed partial class SqliteStateMachine
     /// </returns>
     /// <exception cref="RejectedException">There is not enough disk space.</exception>
     /// <exception cref="QueryFailedException">The conversion failed for another reason.</exception>
+    internal ValueTask<(Stream? Converted, string? Refusal)> ConvertAsync(
+        Stream source,
+        CancellationToken cancellation
+    ) => ConvertAsync(source, [], cancellation);
+
+    /// <summary>Converts a database, and collects the lines of <see cref="SqlWritten.Warning"/>.</summary>
     internal async ValueTask<(Stream? Converted, string? Refusal)> ConvertAsync(
         Stream source,
+        List<string> warnings,
         CancellationToken cancellation
     )
     {
+        if (Extensions.Problem is { } problem)
+        {
+            throw new RejectedException(RejectReason.ApplyHalted, $"{problem} Nothing was loaded.");
+        }
+
         await (Space?.ReclaimAsync(LoadCopies * source.Length, cancellation) ?? Task.CompletedTask);
         try
         {
             using var worker = new SqliteWorker("SQLite load", _services.Options.Inline) { Memory = Memory };
-            return await ConvertedDatabase.MakeAsync(source, Replica.Factory, _services.Files, worker, cancellation);
+            return await ConvertedDatabase.MakeAsync(
+                source,
+                Replica.Factory,
+                _services.Files,
+                worker,
+                warnings,
+                cancellation
+            );
         }
         catch (Exception exception)
             when (exception is DiskException { Error: DiskError.NoSpace }

@@ -5,8 +5,12 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 {
     bool IExecutingStateMachine.CanExecute =>
         _replica is EffectsReplica effects
-            ? effects.CanExecute
+            ? effects.CanExecute && effects.Extensions.Problem is null
             : EngineConfig.InForce is not { } agreed || agreed.Value == EngineConfig.Current.Fingerprint.Value;
+
+    string? IExecutingStateMachine.WhyNotExecute => Extensions.Problem;
+
+    string? IExecutingStateMachine.LoadedExtensions => Extensions.Available;
 
     long IExecutingStateMachine.FreeBytes => _services.Space?.Recent.FreeBytes ?? long.MaxValue;
 
@@ -140,6 +144,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
         {
             Engines = EngineConfig.Engines,
             Engine = EngineConfig.Current,
+            Extensions = Extensions,
             Files = _services.Files,
             OpenFiles = _services.OpenFiles,
             ExpensiveStatements = _services.ExpensiveStatements,

@@ -110,6 +110,13 @@ public sealed partial class SqliteStateMachine
     /// <summary>Whether <see cref="ClusterSetting.WriteTimeLimit"/> is on. Thread-safe.</summary>
     internal bool HasWriteTimeLimit => _services.ClusterSettings?[ClusterSetting.WriteTimeLimit] > TimeSpan.Zero;
 
+    /// <summary>The extensions, as of this node's applied log. Thread-safe.</summary>
+    internal ExtensionSet Extensions => (_replica as EffectsReplica)?.Extensions ?? _services.Extensions;
+
+    /// <summary>The value of the <c>extensions</c> setting; null if the cluster doesn't support it.</summary>
+    internal ExtensionList? EnabledExtensions =>
+        _replica is EffectsReplica && EngineConfig.Current.Rules.LoadsExtensions ? Extensions.Enabled : null;
+
     /// <summary>The webhooks, as of this node's applied log.</summary>
     internal WebhookStore Webhooks => _services.Webhooks;
 

@@ -7,7 +7,7 @@ namespace Graft.Architecture.Tests;
 public sealed class PublicMemberTests
 {
     // The only members of an inner project that applications use: the embedded database, its replication mode,
-    // its settings, transactions and row changes, and the ID of a write, which applications store.
+    // its settings, extensions, transactions and row changes, and the ID of a write, which applications store.
     private static readonly string[] EmbeddedApi =
     [
         "Graft.Sqlite.SqliteDatabase.",
@@ -21,6 +21,9 @@ public sealed class PublicMemberTests
         "Graft.Sqlite.SqlTransactionOptions.",
         "Graft.Sqlite.SqliteStateMachine.ChangeRetention.",
         "Graft.Sqlite.ReplicationMode",
+        "Graft.Sqlite.SqlWritten.Warning.",
+        "Graft.Sqlite.SqliteExtension",
+        "Graft.Sqlite.SqliteOptions.Extensions.",
         "Graft.Sqlite.SqliteOptions.MemoryBytes.",
         "Graft.Sqlite.SqliteOptions.Replication.",
         "Graft.Sqlite.SqliteStateMachine.Replication.",

@@ -33,6 +33,17 @@ public sealed class ChartTests : IDisposable
     }
 
     [Fact]
+    public async Task The_extensions_reach_the_nodes_as_their_setting()
+    {
+        string rendered = await Helm.RenderAsync("extensions: [vec@0.1.9=/x/vec0.so, text@2=/x/text.so]");
+
+        V1Container node = Assert.Single(Assert.Single(Parse<V1StatefulSet>(rendered)).Spec.Template.Spec.Containers);
+        Assert.Contains(node.Env, static each =>
+            each is { Name: "GRAFT_EXTENSION", Value: "vec@0.1.9=/x/vec0.so,text@2=/x/text.so" }
+        );
+    }
+
+    [Fact]
     public async Task An_install_has_a_bootstrap_job_that_Argo_CD_can_recreate()
     {
         V1Job job = Assert.Single(Parse<V1Job>(await Helm.RenderAsync("tlsSecretName: graft-tls")));

@@ -20,6 +20,7 @@ return args switch
     ["changes", ..] => await ChangesCommand.RunAsync(args.AsMemory(1)),
     ["transactions", ..] => await TransactionsCommand.RunAsync(args.AsMemory(1)),
     ["vectors", ..] => await VectorsCommand.RunAsync(args.AsMemory(1)),
+    ["sqlite-vec", ..] => await SqliteVecCommand.RunAsync(args.AsMemory(1)),
     ["locks", ..] => await LocksCommand.RunAsync(args.AsMemory(1)),
     ["strangers", ..] => await StrangersCommand.RunAsync(args.AsMemory(1)),
     ["follower", ..] => await FollowerCommand.RunAsync(args.AsMemory(1)),

@@ -86,6 +86,9 @@ spec:
             {{- if $archive.keySecretName }}
             - { name: GRAFT_ARCHIVE_KEY, value: /archive-key/key }
             {{- end }}
+            {{- with .Values.extensions }}
+            - { name: GRAFT_EXTENSION, value: {{ join "," . | quote }} }
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

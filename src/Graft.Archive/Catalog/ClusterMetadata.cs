@@ -18,6 +18,8 @@ internal sealed record ClusterMetadata(AccountList Accounts)
     /// <summary>The retention of row changes; null if they are off.</summary>
     internal ChangeRetention? Changes { get; init; }
 
+    internal ExtensionList? Extensions { get; init; }
+
     internal IReadOnlyList<Webhook> Webhooks { get; init; } = [];
 
     /// <summary>Returns the metadata as of the last applied entry; null if it is unreadable.</summary>
@@ -30,6 +32,7 @@ internal sealed record ClusterMetadata(AccountList Accounts)
                 ForeignKeys = machine.EnforcesForeignKeys,
                 Settings = machine.ClusterSettings,
                 Changes = machine.ChangeRetention,
+                Extensions = machine.EnabledExtensions,
                 Webhooks = machine.Webhooks.Current,
             }
             : null;

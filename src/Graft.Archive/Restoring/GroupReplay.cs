@@ -52,6 +52,9 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
     /// <summary>The budget of the node that runs the replay; null for no limit.</summary>
     internal SqliteMemory? Memory { get; init; }
 
+    /// <summary>The extensions with which <see cref="History"/> observes writes. A replay itself needs none.</summary>
+    internal IReadOnlyList<SqliteExtension> Extensions { get; init; } = [];
+
     /// <summary>Creates the state machine in a given directory, if the group's state isn't a SQL database.</summary>
     internal Func<string, IStateMachine>? CreateMachine { get; init; }
 
@@ -315,6 +318,7 @@ internal sealed class GroupReplay(GroupSource source, string scratch, string? li
                         Library = library,
                         DigestBytesPerSecond = DigestBytesPerSecond,
                         Observer = History,
+                        Extensions = Extensions,
                         Memory = Memory,
                     }
                 );

@@ -26,6 +26,9 @@ internal sealed class MetadataRestore
 
     internal RestoreReport Report { get; } = new();
 
+    /// <summary>Whether the restore enables the archived extensions before it loads the data.</summary>
+    internal bool EnablesExtensions { get; private set; }
+
     /// <summary>The plan for a backup file or directory.</summary>
     internal static MetadataRestore OfBackup() => Nothing("a backup has none");
 
@@ -213,6 +216,18 @@ internal sealed class MetadataRestore
             ClusterChangeRetention.Format(null),
             SqlWire.EncodeChangeRetention(archived.Changes)
         );
+        if (archived.Extensions is { Labels.Count: > 0 } extensions)
+        {
+            bool hasAll = extensions.MissingFrom(ExtensionFacts.Loaded.Text(leader)).Length == 0;
+            yield return new(
+                ExtensionList.Key,
+                extensions.ToString(),
+                hasAll ? ExtensionFacts.Enabled.Text(leader) : null,
+                ExtensionList.NoneText,
+                extensions.EncodeCommand()
+            );
+        }
+
         if (archived.Settings is not { } values)
         {
             yield break;
@@ -250,6 +265,7 @@ internal sealed class MetadataRestore
             {
                 restored.Add(text);
                 _settings.Add((text, setting.Command));
+                EnablesExtensions |= setting.Key == ExtensionList.Key;
             }
             else
             {

@@ -24,6 +24,7 @@ internal sealed class ReplayProgress(Invocation run) : IDisposable
         new(source, scratch, run.SqliteLibrary, run.Terminal.Time)
         {
             History = history,
+            Extensions = history is null ? [] : ExtensionFlag.Read(run),
             CreateMachine = source.Group == GraftNode.DefaultGroup ? null : TreeExport.CreateMachine,
             Loading = (done, total) =>
                 (_loading ??= TransferBar.OfBytes(run, "loading a snapshot", total)).Report(done),

@@ -269,6 +269,16 @@ internal static class SettingCatalog
         Default = BundledSqlite,
     };
 
+    internal static readonly Setting Extension = new(
+        "extension",
+        "GRAFT_EXTENSION",
+        "start --extension",
+        "Comma-separated SQLite extensions that databases may enable, each as NAME@VERSION=FILE"
+    )
+    {
+        Use = Both,
+    };
+
     internal static readonly Setting ForeignKeys = new(
         "foreign-keys",
         "GRAFT_FOREIGN_KEYS",
@@ -531,6 +541,7 @@ internal static class SettingCatalog
         Machine,
         MachineProtocol,
         Sqlite,
+        Extension,
         ForeignKeys,
         TimeZone,
         Replication,

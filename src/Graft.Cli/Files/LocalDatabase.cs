@@ -11,6 +11,15 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// <summary>Descriptions of foreign key violations. Only checked if the database is to be loaded.</summary>
     internal IReadOnlyList<string> BrokenKeys { get; init; } = [];
 
+    /// <summary>What the schema needs beyond Graft's built-in names. Set only before a load.</summary>
+    internal IReadOnlyList<SchemaNeed> Needs { get; init; } = [];
+
+    /// <summary>Why the file fails the check here, if an extension of the cluster may change that.</summary>
+    internal string? Refusal { get; init; }
+
+    /// <summary>The objects that won't work after a load, and the indexes that were rebuilt.</summary>
+    internal IReadOnlyList<string> Warnings { get; init; } = [];
+
     /// <summary>Why this SQLite can't check an application's database, or null if the file was checked.</summary>
     internal string? WhyUnchecked { get; init; }
 
@@ -33,7 +42,13 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// Whether the file will replace a cluster's data. If so, the nodes' checks of the content run here too, under the
     /// newest SQL rule set, and fail with the same messages.
     /// </param>
-    internal static LocalDatabase Check(string path, string? library, bool isToBeLoaded = false)
+    /// <param name="extensions">The extensions to check the file with.</param>
+    internal static LocalDatabase Check(
+        string path,
+        string? library,
+        bool isToBeLoaded = false,
+        ExtensionSet? extensions = null
+    )
     {
         try
         {
@@ -45,14 +60,26 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
                 );
             }
 
-            if (isToBeLoaded && file.FindRefusal() is { } refusal)
+            extensions ??= ExtensionSet.None;
+            file.Use(extensions);
+            List<SchemaNeed> needs = isToBeLoaded ? file.FindNeeds() : [];
+            string? refusal = isToBeLoaded ? file.FindRefusal() : null;
+            if (
+                refusal is not null
+                && (
+                    needs.TrueForAll(need => need.IsMetBy(extensions))
+                    || needs.Exists(static need => need is { PreventsLoad: true, Kind: SchemaNeed.Collation })
+                )
+            )
             {
-                throw new FailureException(DatabaseUpload.Refused("the database", refusal));
+                throw Refuse(refusal, needs.Where(need => !need.IsMetBy(extensions)));
             }
 
             return new LocalDatabase(path, new FileInfo(path).Length, file.CountRows())
             {
                 BrokenKeys = isToBeLoaded ? file.FindBrokenKeys() : [],
+                Needs = needs,
+                Refusal = refusal,
             };
         }
         catch (DatabaseFileException unreadable)
@@ -126,6 +153,46 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
             // Counting rows may need the application's own extensions.
             return new LocalDatabase(path, bytes, []) { WhyUnchecked = whyUnchecked, Description = Words.Bytes(bytes) };
         }
+    }
+
+    /// <summary>Completes and prints the <see cref="Warnings"/> before a load.</summary>
+    /// <exception cref="FailureException">The cluster would refuse the file.</exception>
+    internal async Task<LocalDatabase> WarnAsync(
+        Invocation run,
+        Connection connection,
+        bool asksCluster,
+        CancellationToken cancellation
+    )
+    {
+        SchemaNeed[] unmet = await ClusterExtensions.FindUnmetAsync(
+            run,
+            connection,
+            asksCluster ? Needs : [],
+            cancellation
+        );
+        string? refusal = unmet.Length == Needs.Count ? Refusal : null;
+        if (refusal is not null || Array.Exists(unmet, static need => need.PreventsLoad))
+        {
+            throw Refuse(refusal, unmet);
+        }
+
+        if (Refusal is not null)
+        {
+            run.Inform("this command hasn't loaded the file's extensions, so the cluster completes the check");
+        }
+
+        string[] warnings = [.. unmet.Select(static need => need.Warning), .. Warnings];
+        Array.ForEach(warnings, line => run.Warn($"warning: {line}"));
+        return this with { Warnings = warnings };
+    }
+
+    private static FailureException Refuse(string? reason, IEnumerable<SchemaNeed> unmet)
+    {
+        Failure failure = DatabaseUpload.Refused(
+            "the database",
+            reason ?? "enable the extensions that it needs, or drop these objects"
+        );
+        return new(failure with { Facts = [.. failure.Facts, .. unmet.Select(static need => need.Warning)] });
     }
 
     private static FailureException Unreadable(string path, Exception cause) =>

@@ -43,11 +43,17 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
     /// The number of statements that can be sent in batches (<see cref="SqlFile.ReadSteps"/>).
     /// </param>
     /// <param name="inform">Receives a note about statements that are skipped.</param>
+    /// <param name="definitions">Receives the <c>CREATE</c> statements.</param>
     /// <returns>Null if the file can be sent in batches.</returns>
     /// <exception cref="FormatException">
     /// The file is empty or truncated, or contains a NUL byte, at which SQLite would stop reading.
     /// </exception>
-    internal static SqlUnit? Find(TextSource source, out long total, Action<string>? inform = null)
+    internal static SqlUnit? Find(
+        TextSource source,
+        out long total,
+        Action<string>? inform = null,
+        List<byte[]>? definitions = null
+    )
     {
         total = 0;
         var steps = new List<ImportStep>();
@@ -68,6 +74,10 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep> Steps, long Bytes, bool
             isOpen = word == "BEGIN" || (isOpen && info.Kind is not (StatementKind.Commit or StatementKind.Rollback));
             needsConnection |= ClientBackend.NeedsConnection(info);
             hasTemporary |= info.CreatesTemporary;
+            if (ScriptNeeds.DefinitionIn(sql) is { } definition)
+            {
+                definitions?.Add(definition);
+            }
 
             // A dump of a corrupt database ends with ROLLBACK. If such a dump were sent in batches, the earlier batches
             // would already be committed.

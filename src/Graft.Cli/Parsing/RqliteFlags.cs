@@ -20,7 +20,7 @@ internal static class RqliteFlags
     /// </summary>
     internal static readonly OrderedDictionary<string, string> All = new(StringComparer.Ordinal)
     {
-        ["extensions-path"] = "none; extensions aren't loaded, because they run native code in the node",
+        ["extensions-path"] = "--extension NAME@VERSION=FILE for each file; see graft help extensions",
         ["cdc-config"] = "graft configuration set changes=on, then graft changes or graft webhook add",
         ["otlp-endpoint"] = "--otlp URL, such as http://localhost:4318",
         ["otlp-interval"] = "none; metrics are exported every minute",

@@ -41,6 +41,9 @@ internal static class HealthFormatter
             : "no backup recorded on the reachable nodes",
             .. leader.TimeZone is "" or "UTC" ? Array.Empty<string>() : [$"time zone {leader.TimeZone}"],
             .. leader.DropTableCascade == true ? [$"{DropTableCascade.Key} on"] : Array.Empty<string>(),
+            .. ExtensionFacts.Enabled.Text(leader) is { } enabled and not ExtensionList.NoneText
+                ? [$"extensions {enabled}"]
+                : Array.Empty<string>(),
             .. leader.ReplicatesEffects is { } effects
             && ReplicationModeNames.Of(effects) != SettingCatalog.Replication.Default
                 ? [$"replicates {ReplicationModeNames.Of(effects)}"]

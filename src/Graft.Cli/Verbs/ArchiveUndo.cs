@@ -38,7 +38,7 @@ internal static partial class ArchiveUndo
         var verb = new GraftVerb("undo", "Restore the rows that one write deleted or changed")
         {
             Arguments = { url, entry },
-            Options = { dryRun, yes },
+            Options = { dryRun, yes, ExtensionFlag.Option },
             Examples = ["graft archive undo /backups/graft 48214 --dry-run", "graft archive undo /backups/graft 48214"],
             Remarks =
             [
@@ -61,6 +61,7 @@ internal static partial class ArchiveUndo
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             LogIndex entryIndex = EntryNumber.Read(run.Typed.GetValue(entry), "undo")!.Value;
+            ExtensionSet extensions = ExtensionFlag.Load(run);
             bool enforcesKeys = await QueryForeignKeysAsync(run, connection, cancellation);
             using var scratch = new ScratchDirectory();
             using OpenArchive archive = input.Open(run, run.Typed.GetValue(url)!);
@@ -111,6 +112,7 @@ internal static partial class ArchiveUndo
             )
             {
                 Library = run.SqliteLibrary,
+                Extensions = extensions,
                 History = history,
                 IsArchiving = isArchiving,
                 Guard = bookkeeping.Guard,

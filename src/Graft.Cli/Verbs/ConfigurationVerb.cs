@@ -18,7 +18,7 @@ internal static class ConfigurationVerb
                 Remarks =
                 [
                     "The membership (see graft member) and these settings apply to the whole cluster:",
-                    "time-zone, drop-table-cascade, replication, changes,",
+                    "time-zone, drop-table-cascade, replication, changes, extensions,",
                     $"{string.Join(", ", DurationKeys)}.",
                     "All other settings are specific to each node, and are read at startup. To list a",
                     "node's settings, run graft config explain --node.",
@@ -46,7 +46,11 @@ internal static class ConfigurationVerb
                 .All.Where(static each => each.Use.HasFlag(SettingUse.Nodes))
                 .Select(static each => $"{each.Key}="),
         ]);
-        setting.CompletionSources.Add($"{DropTableCascade.Key}=", $"{ClusterChangeRetention.Key}=");
+        setting.CompletionSources.Add(
+            $"{DropTableCascade.Key}=",
+            $"{ClusterChangeRetention.Key}=",
+            $"{ExtensionList.Key}="
+        );
         setting.CompletionSources.Add([.. DurationKeys.Select(static key => $"{key}=")]);
         var dryRun = new Option<bool>("--dry-run")
         {
@@ -81,6 +85,8 @@ internal static class ConfigurationVerb
                 "With changes=on, the cluster retains row changes, by default for 24 hours and up",
                 "to 1 GiB. Setting changes=off discards the retained changes. See graft help",
                 "row-changes.",
+                "With extensions=NAME@VERSION, SQL can use an extension that every node has",
+                "loaded. See graft help extensions.",
                 .. ClusterSetting.All.SelectMany(static each => Words.Wrap(each.Describe(each.Key), HelpText.Width)),
                 "All other settings are specific to each node and are read at startup, so you can",
                 "correct them even if the cluster has no quorum. To change such a setting,",
@@ -123,6 +129,11 @@ internal static class ConfigurationVerb
                 return ClusterChangeRetention.SetAsync(run, connection, limits, cancellation);
             }
 
+            if (parts is [ExtensionList.Key, var extensions])
+            {
+                return ClusterExtensions.SetAsync(run, connection, extensions, cancellation);
+            }
+
             if (parts is [_, var duration] && ClusterSetting.Find(parts[0]) is { } replicated)
             {
                 return ClusterSettingCalls.SetAsync(run, connection, replicated, duration, cancellation);
@@ -147,6 +158,7 @@ internal static class ConfigurationVerb
                                     .Select(static each => each.Key)
                                     .Append(DropTableCascade.Key)
                                     .Append(ClusterChangeRetention.Key)
+                                    .Append(ExtensionList.Key)
                                     .Concat(DurationKeys)
                             )
                                 is { Length: > 0 } near
@@ -186,7 +198,8 @@ internal static class ConfigurationVerb
                 leader?.DropTableCascade,
                 leader?.ReplicatesEffects,
                 ClusterChangeRetention.Of(leader),
-                ClusterSettingCalls.Of(leader)
+                ClusterSettingCalls.Of(leader),
+                ExtensionFacts.Enabled.Text(leader)
             )
         );
         return 0;
@@ -199,7 +212,8 @@ internal static class ConfigurationVerb
         bool? dropTableCascade = null,
         bool? replicatesEffects = null,
         ChangeRetention? changes = null,
-        ClusterSettings? settings = null
+        ClusterSettings? settings = null,
+        string? extensions = null
     ) =>
         JsonText.Of(
             json =>
@@ -244,6 +258,11 @@ internal static class ConfigurationVerb
                         ),
                         ClusterSetting.Format(settings![each])
                     );
+                }
+
+                if (extensions is not (null or ExtensionList.NoneText))
+                {
+                    json.WriteString("Extensions", extensions);
                 }
 
                 if (changes is not null)

@@ -219,15 +219,17 @@ internal static class ImportVerb
     {
         long total;
         SqlUnit? unit;
+        List<byte[]> definitions = [];
         try
         {
-            unit = SqlUnit.Find(source, out total, run.Warn);
+            unit = SqlUnit.Find(source, out total, run.Warn, definitions);
         }
         catch (Exception exception) when (exception is FormatException or IOException or DecoderFallbackException)
         {
             throw source.Unreadable(exception);
         }
 
+        await ScriptNeeds.WarnAsync(run, connection, definitions, cancellation);
         string readAs = source.EncodingName == TextEncoding.Utf8.Name ? "" : $"read as {source.EncodingName}\n";
         if (run.Typed.GetValue(DryRun))
         {

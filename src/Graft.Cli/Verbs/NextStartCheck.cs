@@ -19,7 +19,7 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
         vitals = _application?.AddFacts(vitals) ?? vitals;
         try
         {
-            return run.Settings.Files.Any(static file => file.IsPipe) ? vitals : WithCredentials(vitals, ReadNext());
+            return run.Settings.Files.Any(static file => file.IsPipe) ? vitals : WithChanges(vitals, ReadNext());
         }
         catch (FailureException failure) when (failure.Failure is { Code: FailureCode.Error, Facts: [var cause] })
         {
@@ -88,6 +88,17 @@ internal sealed class NextStartCheck(Invocation run, NodeStart started) : IFactS
             : next.ArchiveSettings != present.ArchiveSettings ? next.ArchiveSettings.FindFault()
             : null;
         return problem is null ? next : throw Failure.Usage(problem);
+    }
+
+    private NodeVitals WithChanges(NodeVitals vitals, ServerOptions next)
+    {
+        string dropped = string.Join(
+            ',',
+            started
+                .Server.Extensions.Select(static each => each.Label)
+                .Except(next.Extensions.Select(static each => each.Label), StringComparer.Ordinal)
+        );
+        return ExtensionFacts.Dropped.Set(WithCredentials(vitals, next), dropped.Length > 0 ? dropped : null);
     }
 
     // The node has already reported on the files that it uses now.

@@ -28,7 +28,7 @@ internal static class RestoreVerb
         var verb = new GraftVerb("restore", "Replace all data with a backup", VerbGroup.Safety)
         {
             Arguments = { path },
-            Options = { dryRun, yes, copy, noCopy },
+            Options = { dryRun, yes, copy, noCopy, ExtensionFlag.Option },
             Examples =
             [
                 "graft restore orders.db --dry-run",
@@ -99,7 +99,7 @@ internal static class RestoreVerb
             if (!isArchive)
             {
                 await using WaitNotice notice = WaitNotice.Begin(run, $"checking {given}");
-                source = Read(given, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out usesLocalTime, run.Warn);
+                source = Read(given, scratch, run, SqlTimeZone.Utc, out usesLocalTime, run.Warn);
             }
 
             (IReadOnlyList<string> tables, long bytes, bool enforcesKeys, ulong index) = ([], 0, false, 0);
@@ -138,7 +138,7 @@ internal static class RestoreVerb
                 target = target with { ForeignKeys = isUnreadable ? null : enforcesKeys };
                 string file = scratch.PathOf("archived.db");
                 (_, metadata) = await archive.ReadAsync(run, given, file, selection: null, target, cancellation);
-                source = Read(file, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out _);
+                source = Read(file, scratch, run, SqlTimeZone.Utc, out _, extensions: ExtensionSet.None);
                 File.Delete(file);
             }
 
@@ -149,9 +149,15 @@ internal static class RestoreVerb
             )
             {
                 SqlTimeZone zone = ClusterTimeZone.Find(name, "the cluster's time zone");
-                source = Read(given, scratch, run.SqliteLibrary, zone, out _);
+                source = Read(given, scratch, run, zone, out _);
             }
 
+            source = await source.WarnAsync(
+                run,
+                connection,
+                asksCluster: !isUnreadable && !metadata.EnablesExtensions,
+                cancellation
+            );
             string? safety =
                 tables.Count == 0 || run.Typed.GetValue(noCopy)
                     ? null
@@ -206,9 +212,9 @@ internal static class RestoreVerb
                 () => DatabaseUpload.LoadAsync(run, connection, source.Path, "the database", cancellation),
                 cancellation
             );
-            if (warning is not null)
+            foreach (string line in warning?.Split('\n').Except(source.Warnings, StringComparer.Ordinal) ?? [])
             {
-                await run.Terminal.Error.WriteLineAsync($"warning: {PlainText.Of(warning)}");
+                run.Warn($"warning: {line}");
             }
 
             await run.Terminal.Out.WriteAsync(
@@ -243,7 +249,7 @@ internal static class RestoreVerb
             // The next attempt reports the error.
         }
 
-        return Read(path, scratch, run.SqliteLibrary, SqlTimeZone.Utc, out _, run.Warn).Path;
+        return Read(path, scratch, run, SqlTimeZone.Utc, out _, run.Warn).Path;
     }
 
     private static string Unpack(string path, ScratchDirectory scratch)
@@ -259,12 +265,15 @@ internal static class RestoreVerb
     private static LocalDatabase Read(
         string path,
         ScratchDirectory scratch,
-        string? library,
+        Invocation run,
         SqlTimeZone timeZone,
         out bool usesLocalTime,
-        Action<string>? inform = null
+        Action<string>? inform = null,
+        ExtensionSet? extensions = null
     )
     {
+        string? library = run.SqliteLibrary;
+        extensions ??= ExtensionFlag.Load(run);
         usesLocalTime = false;
         if (!File.Exists(path))
         {
@@ -287,7 +296,16 @@ internal static class RestoreVerb
                 using TextSource source = TextSource.Open(path);
                 using StreamReader text = source.OpenSql();
                 var counters = new DumpCounters();
-                usesLocalTime = DatabaseFile.Make(copy, text, library, timeZone, counters);
+                try
+                {
+                    usesLocalTime = DatabaseFile.Make(copy, text, library, timeZone, counters, extensions);
+                }
+                catch (DatabaseFileException failed) when (!ScratchSpaceFailure.IsFull(failed))
+                {
+                    ScriptNeeds.ThrowIfUnmet(run, source, extensions, failed.Message);
+                    throw;
+                }
+
                 if (counters.Note is { } note)
                 {
                     inform?.Invoke(note);
@@ -300,14 +318,16 @@ internal static class RestoreVerb
                     throw new DatabaseFileException("the file creates no tables");
                 }
 
-                return LocalDatabase.Check(copy, library, isToBeLoaded: true);
+                return LocalDatabase.Check(copy, library, isToBeLoaded: true, extensions);
             }
 
             // An application may be writing to the file right now. The copy is a consistent snapshot, which the raw
             // file may not be.
             using DatabaseFile file = DatabaseFile.Open(content, library);
-            file.CopyTo(copy);
-            return LocalDatabase.Check(copy, library, isToBeLoaded: true);
+            List<string> rebuilt = [];
+            file.Use(extensions);
+            file.CopyTo(copy, rebuilt);
+            return LocalDatabase.Check(copy, library, isToBeLoaded: true, extensions) with { Warnings = rebuilt };
         }
         catch (Exception failed) when (ScratchSpaceFailure.IsFull(failed))
         {
@@ -518,6 +538,13 @@ internal static class RestoreVerb
             }
 
             json.WriteEndArray();
+            if (source.Warnings.Count > 0)
+            {
+                json.WriteStartArray("schemaWarnings");
+                source.Warnings.ToList().ForEach(json.WriteStringValue);
+                json.WriteEndArray();
+            }
+
             if (tables is null)
             {
                 json.WriteNull("replacedTables");

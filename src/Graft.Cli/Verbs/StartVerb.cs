@@ -203,6 +203,7 @@ internal static class StartVerb
                 Machine,
                 Protocol,
                 Sqlite,
+                ExtensionFlag.Option,
                 Keys,
                 Zone,
                 Replication,
@@ -320,6 +321,7 @@ internal static class StartVerb
             server.Join.Add(seed);
         }
 
+        Array.ForEach(ExtensionFlag.Read(run), server.Extensions.Add);
         AllowFlags.Apply(run, server);
         PriorityFlag.Apply(run, server);
         return new NodeStart(server, program)
@@ -468,6 +470,7 @@ internal static class StartVerb
         }
 
         RoleFlags.Validate(start);
+        ExtensionProbe.Check(start);
         if (start.Listen.IsAny && start.Advertised is null)
         {
             throw new FailureException(

@@ -122,7 +122,8 @@ internal sealed class AdministrationApi(
         lines.Add(failedCheck ?? "[+]leader ok");
         if (failedCheck is null)
         {
-            failedCheck = obstacle is null ? null : "[+]store not ready";
+            failedCheck =
+                obstacle is null && vitals.Database.Machine?.Extensions.Problem is null ? null : "[+]store not ready";
             lines.Add(failedCheck ?? "[+]store ok");
         }
 

@@ -372,7 +372,12 @@ internal sealed class FileApi(
         await HttpText.WriteJsonAsync(exchange.Http, output =>
             new AnswerWriter(output, form).WriteError(
                 written.Answer.Refusal?.Message,
-                new ResponseMetadata(exchange.Elapsed, Warning: SettingRows.WarningIn(written.Answer))
+                new ResponseMetadata(
+                    exchange.Elapsed,
+                    Warning: SettingRows.WarningIn(written.Answer) is { } lost
+                        ? $"{lost}\n{written.Warning}".TrimEnd()
+                        : written.Warning
+                )
             )
         );
     }

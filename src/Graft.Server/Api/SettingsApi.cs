@@ -29,6 +29,11 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
         foreach (JsonNode body in bodies)
         {
             JsonNode properties = body["content"]!["application/json"]!["schema"]!["properties"]!;
+            properties[ExtensionList.Key] = new JsonObject
+            {
+                ["type"] = "string",
+                ["description"] = $"The enabled SQLite extensions, separated by commas: {ExtensionList.Syntax}.",
+            };
             foreach (ClusterSetting setting in ClusterSetting.All)
             {
                 properties[setting.HttpName] = new JsonObject
@@ -51,6 +56,12 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
             return;
         }
 
+        if (members is [{ Name: ExtensionList.Key, Value: var extensions }])
+        {
+            await SetExtensionsAsync(exchange, extensions);
+            return;
+        }
+
         if (
             members is [var only]
             && ClusterSetting.All.FirstOrDefault(each => each.HttpName == only.Name) is { } setting
@@ -66,7 +77,10 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
                 $$"""the body must be {"{{DropTableCascade}}":true} or {"{{DropTableCascade}}":false}"""
                     + $$""", or {"{{Changes}}":…}"""
                     + ", or contain one of "
-                    + string.Join(", ", ClusterSetting.All.Select(static each => each.HttpName))
+                    + string.Join(
+                        ", ",
+                        ClusterSetting.All.Select(static each => each.HttpName).Append(ExtensionList.Key)
+                    )
             );
         }
 
@@ -126,6 +140,22 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
         }
 
         await WriteAsync(exchange, setting.EncodeCommand(value), setting.HttpName, ClusterSetting.Format(value));
+    }
+
+    private async Task SetExtensionsAsync(RequestContext exchange, JsonElement json)
+    {
+        if (json.ValueKind != JsonValueKind.String || ExtensionList.TryParse(json.GetString()) is not { } list)
+        {
+            throw new RequestRefusedException($"{ExtensionList.Key} must be a string: {ExtensionList.Syntax}");
+        }
+
+        await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
+        if (await SqliteDatabase.WhyNotEnableAsync(cluster.Group, database.Machine, list, exchange.Aborted) is { } why)
+        {
+            throw new RequestRefusedException(StatusCodes.Status409Conflict, why);
+        }
+
+        await WriteAsync(exchange, list.EncodeCommand(), ExtensionList.Key, list.ToString());
     }
 
     private async Task WriteAsync(RequestContext exchange, byte[] command, string name, JsonNode? value)

@@ -281,6 +281,8 @@ internal sealed class StatusReport(ClusterView cluster, WriteQueue queue, NodeHe
                     ["drop_table_cascade"] = machine.DropTableCascade,
                     ["replication"] = ReplicationModeNames.Of(machine.Replication),
                     ["changes"] = OfChanges(machine),
+                    ["extensions"] = machine.EnabledExtensions?.ToString(),
+                    ["loaded_extensions"] = machine.Extensions.Available,
                     ["settings"] = SettingsApi.Describe(machine.ClusterSettings),
                 }
                 : null,

@@ -120,6 +120,7 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         )
         {
             History = history,
+            Extensions = [.. cluster.Options.Extensions],
             Memory = cluster.Options.SqliteMemory,
         };
         MatchedWrite write = await ReplayAsync(replay, scratch, cancellation);
@@ -149,6 +150,7 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         )
         {
             Library = cluster.Options.SqliteLibrary,
+            Extensions = database.Machine?.Extensions ?? ExtensionSet.None,
             RowsMax = RowsMax,
             Memory = cluster.Options.SqliteMemory,
             History = history,

@@ -177,6 +177,7 @@ internal sealed class NodeHealthCollector : IDisposable
             ),
         };
         vitals = _memory.AddTo(vitals);
+        vitals = ExtensionFacts.Enabled.Set(vitals, Database.Machine?.EnabledExtensions?.ToString());
         vitals = ActivityHealth.AddTo(vitals, Database.Machine?.Activity.List(includesSql: false) ?? []);
         vitals = WithChanges(_cluster.Archive is { } archive ? await archive.AddToAsync(vitals, status) : vitals);
         return _cluster.Options.DataDirectory is { } directory ? WithDisk(vitals, Path.GetFullPath(directory)) : vitals;

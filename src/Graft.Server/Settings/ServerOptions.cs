@@ -275,6 +275,9 @@ public sealed class ServerOptions
     /// </summary>
     public string? SqliteLibrary { get; set; }
 
+    /// <inheritdoc cref="Sqlite.SqliteOptions.Extensions"/>
+    public IList<SqliteExtension> Extensions { get; } = [];
+
     /// <summary>
     /// Whether a new cluster enforces foreign keys. If you don't set this option, the node uses its cluster's setting.
     /// To change the setting, start all members with the new value.
@@ -382,6 +385,7 @@ public sealed class ServerOptions
         {
             Directory = Path.Combine(DataDirectory!, "sqlite"),
             Library = SqliteLibrary,
+            Extensions = [.. Extensions],
             TimeZone = TimeZone,
             Replication = Replication,
             Memory = SqliteMemory,

@@ -312,6 +312,7 @@ public static class SqlWire
                     : "set retention of row changes",
                 SqlCommandKind.ExpireChanges => "delete expired row changes",
                 SqlCommandKind.Webhooks => "change a webhook or record its progress",
+                SqlCommandKind.Setting when ExtensionList.ReadCommand(body) is { } list => $"set extensions to {list}",
                 SqlCommandKind.Setting
                     when ClusterSetting.ReadCommand(body, ruleSet: int.MaxValue) is var (setting, value) =>
                     $"set {setting.Key} to {ClusterSetting.Format(value)}",

@@ -241,7 +241,7 @@ internal sealed class BytecodePermissionCheck(Account? account, string name, boo
         (
             !_names.Has(table)
             && (
-                table is "json_each" or "json_tree" or NearestTable.Name
+                table is "json_each" or "json_tree" or "vec_each" or NearestTable.Name
                 || table.StartsWith("pragma_", StringComparison.Ordinal)
             )
         ) || (table == OwnNames.Schema && OwnNames.Is(column, "ROWID"u8));

@@ -13,7 +13,8 @@ namespace Graft.Sqlite;
 /// </remarks>
 /// <param name="rules">The active rule set.</param>
 /// <param name="temporary">The connection's temporary schema.</param>
-internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema temporary)
+/// <param name="extensions">The connection's extensions.</param>
+internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema temporary, ExtensionSet extensions)
 {
     private readonly HashSet<string> _virtualTables = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _fullTextTables = new(StringComparer.OrdinalIgnoreCase);
@@ -512,6 +513,8 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
             or AuthorizerAction.DropTempTrigger
             or AuthorizerAction.DropTempView when !Temporary.IsAllowed:
                 return Refuse(Errors.TemporaryObject);
+            case AuthorizerAction.AlterTable when _shadowTables.Contains($"{NameText.Of(second)}_vector_chunks00"):
+                return Refuse(SqlErrors.RenamedVectorTable);
             case AuthorizerAction.AlterTable:
                 Traits |= StatementTraits.Alters | StatementTraits.ReadsAllRows;
                 return IsShadowOfClient(second) ? Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(second)))
@@ -525,8 +528,9 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
                 return Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(first)));
             case AuthorizerAction.DropTable when OwnNames.IsStatistics(first) && !rules.DropsStatistics:
                 return Refuse(Errors.DropStatistics);
-            case AuthorizerAction.CreateVirtualTable when !Modules.IsAllowed(second, rules):
-                return Refuse(Errors.ModuleNotAllowed(Encoding.UTF8.GetString(second)));
+            case AuthorizerAction.CreateVirtualTable
+                when Modules.WhyNotUse(Encoding.UTF8.GetString(second), rules, Errors, extensions) is { } reason:
+                return Refuse(reason);
             case AuthorizerAction.CreateIndex or AuthorizerAction.CreateTempIndex:
                 Traits |= StatementTraits.ReadsAllRows;
                 break;

@@ -20,6 +20,8 @@ internal static class EffectsOnlyCommands
             case SqlCommandKind.Webhooks:
                 _ = WebhookCodec.ReadChange(body);
                 return ChangeErrors.NeedsEffects;
+            case SqlCommandKind.Setting when rules.LoadsExtensions && ExtensionList.ReadCommand(body) is not null:
+                return ExtensionList.Unsupported;
             case SqlCommandKind.Setting:
                 return ClusterSetting.ReadCommand(body, rules.Number).Setting.Unsupported;
             default:

@@ -81,6 +81,12 @@ internal sealed class SettingCommands(WriterSession session, BatchEntries entrie
 
     internal string? ChangeSetting(ReadOnlyMemory<byte> body)
     {
+        if (session.Rules.LoadsExtensions && ExtensionList.ReadCommand(body) is { } extensions)
+        {
+            entries.Open();
+            return ExtensionChange.Apply(session, extensions);
+        }
+
         (ClusterSetting setting, TimeSpan value) = ClusterSetting.ReadCommand(body, session.Rules.Number);
         entries.Open();
         var before = ClusterSettings.Parse(session.Setting(ClusterSettings.RowName));

@@ -165,6 +165,7 @@ internal sealed class StatementStepper(
             long left = budget.Meter.StepsLeft(level) * share;
             statement.ResetSteps();
             session.LimitValues(valueBytesMax);
+            limits.AllowVectorChunks(traits, cost);
             session.LimitPatterns(WriteLimits.PatternBytesFor(valueBytesMax));
             session.Functions.Begin(budget.Meter.Left, budget.Meter.LeftAtOnce);
             session.Functions.Vectors?.Write = statement;

@@ -28,6 +28,16 @@ internal sealed class ValueLimits(WriterSession session, ParameterBinder binder)
             Math.Max(EntryMeter.BytesAt(level), cost.MinValueBytes)
         );
 
+    // sqlite-vec stores a thousand vectors in one value. It also replaces the error for a value that is too long, so
+    // the statement would not be repeated at a higher level.
+    internal void AllowVectorChunks(StatementTraits traits, in SqlCost cost)
+    {
+        if (traits.HasFlag(StatementTraits.TouchesVirtual) && session.Connection.Extensions.Provides("vec0"))
+        {
+            session.Connection.LimitValues(BytesOf(cost, session.Rules.ValueLevelMax));
+        }
+    }
+
     // Must be called after WriterHooks.BeginSteps.
     internal void LimitTriggerDepth(
         SqliteStatement statement,

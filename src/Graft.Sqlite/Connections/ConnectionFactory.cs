@@ -51,6 +51,9 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     /// <summary>The node's recent temporary names; null if there is no node.</summary>
     internal RecentTemporaryNames? TemporaryNames { get; set; }
 
+    /// <summary>The extensions of the connections. Set before any is opened.</summary>
+    internal ExtensionSet Extensions { get; set; } = ExtensionSet.None;
+
     /// <summary>The VFS of the single writer connection.</summary>
     internal SqliteVfs Writer { get; }
 
@@ -92,6 +95,7 @@ internal sealed unsafe class ConnectionFactory : IDisposable
         {
             Temporary = _readers.Temporary,
             TemporaryNames = TemporaryNames,
+            Extensions = Extensions,
         };
         factory.Writer.Temporary = _readers.Temporary;
         return factory;
@@ -159,7 +163,11 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     /// connection.
     /// </summary>
     internal SqliteConnection OpenFunctions(bool entryClock) =>
-        Open(":memory:", OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, entryClock ? Writer : _readers);
+        OpenBare(
+            ":memory:",
+            OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+            entryClock ? Writer : _readers
+        );
 
     /// <summary>
     /// Keeps the VFSs and <see cref="Files"/> alive until <see cref="Release"/>, as a connection does.
@@ -190,6 +198,21 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     internal void Release() => Closed();
 
     private SqliteConnection Open(string path, OpenFlags flags, SqliteVfs vfs)
+    {
+        SqliteConnection connection = OpenBare(path, flags, vfs);
+        try
+        {
+            Extensions.AddTo(connection);
+            return connection;
+        }
+        catch
+        {
+            connection.Dispose();
+            throw;
+        }
+    }
+
+    private SqliteConnection OpenBare(string path, OpenFlags flags, SqliteVfs vfs)
     {
         Retain(path);
         try

@@ -99,6 +99,9 @@ internal sealed class EffectsReplica : IReplica
     /// <summary>Whether this node has the agreed engine.</summary>
     internal bool CanExecute => _canExecute;
 
+    /// <summary>The extensions of the open connections. Thread-safe.</summary>
+    internal ExtensionSet Extensions => _open?.Factory.Extensions ?? _services.Extensions;
+
     /// <inheritdoc cref="StructureCheck.Damage"/>
     internal string? Damage => _structure.Damage;
 
@@ -339,7 +342,7 @@ internal sealed class EffectsReplica : IReplica
     private void ReloadSettings()
     {
         Engine engine = _settings.Load();
-        if (engine.Fingerprint.Value == Generation.Engine.Fingerprint.Value)
+        if (engine.Fingerprint.Value == Generation.Engine.Fingerprint.Value && _settings.Extensions == Extensions)
         {
             Use(Generation.Engine);
         }
@@ -352,7 +355,15 @@ internal sealed class EffectsReplica : IReplica
     private ReaderPool OpenConnections(Engine engine)
     {
         OpenGeneration? before = _open;
-        var open = new OpenGeneration(_services, _store, engine) { LastTime = before?.LastTime ?? default };
+        if (_settings.Extensions.Problem is { } problem && problem != Extensions.Problem)
+        {
+            _services.Alarm?.Invoke(problem);
+        }
+
+        var open = new OpenGeneration(_services, _store, engine, _settings.Extensions)
+        {
+            LastTime = before?.LastTime ?? default,
+        };
         _open = open;
         Use(engine);
         before?.Close();

@@ -8,9 +8,10 @@ internal sealed class OpenGeneration : ITransactionSource
     private readonly ReplicaServices _services;
     private readonly PageStore _store;
 
-    internal OpenGeneration(ReplicaServices services, PageStore store, Engine engine)
+    internal OpenGeneration(ReplicaServices services, PageStore store, Engine engine, ExtensionSet extensions)
     {
         (_services, _store, Engine, Factory) = (services, store, engine, services.OpenFiles(engine));
+        Factory.Extensions = extensions;
         Readers = services.NewReaderPool(OpenIdleReader);
         Forks = new PageForkStore(
             Factory,
@@ -36,7 +37,11 @@ internal sealed class OpenGeneration : ITransactionSource
 
     internal PageForkStore Forks { get; }
 
-    public IFork TakeFork() => Forks.Take();
+    public IFork TakeFork()
+    {
+        Factory.Extensions.ThrowIfIncomplete();
+        return Forks.Take();
+    }
 
     public bool TryRenew(IFork fork) => Forks.TryRenew(fork);
 

@@ -48,6 +48,9 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
         private set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>The extensions, as of the last load that could read them.</summary>
+    internal ExtensionSet Extensions { get; private set; } = services.Extensions;
+
     private bool AreAccountsLost => services.Accounts.Current.Accounts.ContainsKey(SettingRows.LostAccount);
 
     /// <summary>Stops retrying.</summary>
@@ -138,6 +141,8 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
         {
             Rows = SettingRows.Read(connection, ExecutionTag.Read(newest.Version.Tag.Span));
         }
+
+        Extensions = Extensions.With(ExtensionList.Parse(connection.Scalar(ExtensionList.Query)));
 
         // Read the agreement last: server startup completes as soon as the agreed engine is known.
         services.Accounts.Read(connection);

@@ -169,6 +169,7 @@ internal static class RuleSets
     {
         Number = 6,
         HidesTablesFromEmptyCall = true,
+        LoadsExtensions = true,
         ReleasedAs = null,
     };
 

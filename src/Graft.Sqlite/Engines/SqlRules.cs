@@ -398,6 +398,9 @@ internal sealed record SqlRules
     /// <summary><see cref="HidesOwnTables"/> also applies to <c>pragma_table_list()</c> with parentheses.</summary>
     public bool HidesTablesFromEmptyCall { get; init; }
 
+    /// <summary>A database can enable extensions, and a missing module has its own error.</summary>
+    public bool LoadsExtensions { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

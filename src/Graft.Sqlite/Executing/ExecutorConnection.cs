@@ -28,6 +28,13 @@ internal sealed class ExecutorConnection : IDisposable
             EngineConfig.Read(Session.Connection);
             Session.ThrowIfFileFailed();
             EngineConfig.EnsureCurrent();
+
+            // A replay compares each execution with the log, so it can observe the writes that need no extension.
+            if (host is { Observer: null, Extensions.Problem: { } problem })
+            {
+                throw new SqliteLibraryException(problem);
+            }
+
             Session.Hooks.Observer = host.Observer;
             _loads = new UploadAssembler(Session, host.Files, () => files.Open(host.Engine))
             {

@@ -30,7 +30,7 @@ internal sealed class ExecutorFiles(ExecutorHost host)
             SawFullDisk = true;
             return false;
         };
-        (factory.Stop, factory.Hashes) = (Stop, Hashes);
+        (factory.Stop, factory.Hashes, factory.Extensions) = (Stop, Hashes, host.Extensions);
         _opened.Add(factory);
         return factory;
     }

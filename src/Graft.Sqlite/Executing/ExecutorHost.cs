@@ -9,6 +9,9 @@ internal sealed class ExecutorHost
     /// <summary>The engine that executes commands: the agreed one, if there is one.</summary>
     internal required Engine Engine { get; init; }
 
+    /// <summary>The enabled extensions. A command that changes them ends the executor.</summary>
+    internal ExtensionSet Extensions { get; init; } = ExtensionSet.None;
+
     /// <summary>
     /// The directory for scratch files. The executor never touches the current or the incoming state.
     /// </summary>

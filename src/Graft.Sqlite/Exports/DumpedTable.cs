@@ -9,6 +9,9 @@ internal sealed record DumpedTable(string Name, string Sql, VirtualTable? Virtua
 {
     internal string Quoted => TableShape.Quoted(Name);
 
+    /// <summary>The shadow tables of an extension's virtual table, which are readable without the extension.</summary>
+    internal List<DumpedTable> Storage { get; } = [];
+
     /// <summary>Reads the user's tables in creation order, excluding shadow tables.</summary>
     internal static List<DumpedTable> ReadAll(SqliteConnection connection)
     {
@@ -43,6 +46,18 @@ internal sealed record DumpedTable(string Name, string Sql, VirtualTable? Virtua
                 && all.TryGetValue(name[..end], out VirtualTable? owner)
                 && owner.HasShadowTable(name[(end + 1)..], table.Sql);
         });
+        foreach (DumpedTable owner in tables.FindAll(static table => table.Virtual is { IsOfExtension: true }))
+        {
+            var names = Modules
+                .ShadowsOf(owner.Sql)
+                .Select(suffix => RawText.Key($"{owner.Name}_{suffix}"))
+                .ToHashSet(StringComparer.Ordinal);
+            owner.Storage.AddRange(
+                tables.Where(table => table.Virtual is null && names.Contains(RawText.Key(table.Name)))
+            );
+            tables.RemoveAll(owner.Storage.Contains);
+        }
+
         return tables;
     }
 

@@ -12,7 +12,7 @@ namespace Graft.Sqlite;
 /// by its own statement and filled with ordinary inserts; its shadow tables are omitted, and so are <c>ANALYZE</c>
 /// statistics. A string that SQL cannot represent (with a NUL or invalid UTF-8) is written as a cast of its bytes. Data
 /// that cannot be written, such as the entries of a contentless full-text index, is listed in a comment: <c>-- left
-/// out: …</c>.
+/// out: …</c>. Only an extension's virtual table is written as its shadow tables.
 /// </remarks>
 /// <param name="connection">The database, which must not change during the dump.</param>
 /// <param name="only">The tables and views to dump; all if empty.</param>
@@ -62,7 +62,8 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         [
             .. DumpedTable
                 .ParentsFirst(connection, DumpedTable.ReadAll(connection))
-                .Where(table => IsWanted(table.Name)),
+                .Where(table => IsWanted(table.Name))
+                .SelectMany(static table => table.Storage.Append(table)),
         ];
 
         Text("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n");
@@ -78,6 +79,7 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         }
 
         WriteSequences(tables);
+        WriteExtensionTables(tables);
 
         // Views come before virtual tables, because a full-text index may use one as its content source. An index on a
         // shadow table must come after its virtual table.
@@ -95,7 +97,7 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         }
 
         var rebuilt = new List<DumpedTable>();
-        foreach (DumpedTable table in tables.Where(static table => table.Virtual is not null))
+        foreach (DumpedTable table in tables.Where(static table => table.Virtual is { IsOfExtension: false }))
         {
             if (GetCreateError(table) is { } reason)
             {
@@ -182,6 +184,21 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
             {
                 Statement($"INSERT INTO sqlite_sequence VALUES({SqlLiteral.Of(last, 0)},{SqlLiteral.Of(last, 1)})");
             }
+        }
+    }
+
+    // As in the sqlite3 shell, the shadow tables are dumped and the definition is inserted into the schema. So neither
+    // writing nor reading the dump needs the extension.
+    private void WriteExtensionTables(List<DumpedTable> tables)
+    {
+        foreach (DumpedTable table in tables.Where(static table => table.Virtual is { IsOfExtension: true }))
+        {
+            string name = TableShape.Literal(table.Name);
+            Text(
+                "PRAGMA writable_schema=ON;\nINSERT INTO sqlite_master(type,name,tbl_name,rootpage,sql)"
+                    + $"VALUES('table',{name},{name},0,{TableShape.Literal(table.Sql)});\n"
+                    + "PRAGMA writable_schema=RESET;\n"
+            );
         }
     }
 

@@ -30,6 +30,9 @@ internal sealed class VirtualTable
     /// <summary>Whether the table is an R-tree, whose first column is the rowid.</summary>
     internal bool IsTree => _module is "RTREE" or "RTREE_I32";
 
+    /// <summary>Whether the module belongs to an extension, which this process may lack.</summary>
+    internal bool IsOfExtension => Modules.IsOfExtension(NameText.Fold(_module));
+
     private bool IsFullText => _module is "FTS3" or "FTS4" or "FTS5";
 
     /// <summary>Parses the SQL that created a table. Returns null if the table is not virtual.</summary>

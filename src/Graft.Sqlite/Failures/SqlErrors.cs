@@ -135,6 +135,12 @@ internal partial class SqlErrors
     internal virtual string ModuleNotAllowed(string name) =>
         $"the module {name} isn't allowed because it reads one node's file or connection, or can't be interrupted";
 
+    internal static string RenamedVectorTable =>
+        "a vec0 table can't be renamed, because sqlite-vec would lose its shadow tables; copy the rows to a new table";
+
+    internal static string ModuleMissing(string name) =>
+        $"the module {name} is missing, because no enabled extension provides it; see graft help extensions";
+
     internal virtual string InvalidVirtualTableRow(string name) =>
         $"the sqlite_schema row for {name} must define a new virtual table";
 

@@ -78,6 +78,7 @@ internal static class IndexRepair
     /// Whether to rebuild inconsistent indexes. If false, they cause the database to be rejected.
     /// </param>
     /// <param name="hasBuilt">Whether indexes were rebuilt.</param>
+    /// <param name="warnings">Receives a line for each inconsistent index that is rebuilt.</param>
     /// <returns>
     /// The reason for rejecting the database, which depends only on the file's bytes; null if the database is accepted.
     /// </returns>
@@ -87,7 +88,8 @@ internal static class IndexRepair
         SqlRules rules,
         SqlErrors errors,
         bool builds,
-        out bool hasBuilt
+        out bool hasBuilt,
+        List<string>? warnings = null
     )
     {
         hasBuilt = false;
@@ -114,6 +116,13 @@ internal static class IndexRepair
 
         hasBuilt = true;
         loaded.Execute("PRAGMA journal_mode=DELETE; PRAGMA synchronous=OFF");
+        warnings?.AddRange(
+            NameInconsistent(loaded, rules, faults)
+                .Select(static name =>
+                    $"the index {name} didn't match its table and had to be rebuilt; if it was built with another "
+                    + "version of a function or collation, such as ICU's, searches and uniqueness may change"
+                )
+        );
         RebuildFullTextIndexes(loaded, faults);
         return Rebuild(loaded, rules, errors)
             ?? (
@@ -121,6 +130,36 @@ internal static class IndexRepair
                     ? errors.CorruptDatabase(left)
                     : null
             );
+    }
+
+    // SQLite stops after 100 faults, so other indexes may only appear once the first ones are rebuilt.
+    private static SortedSet<string> NameInconsistent(SqliteConnection loaded, SqlRules rules, List<string> faults)
+    {
+        var names = new SortedSet<string>(StringComparer.Ordinal);
+        List<DumpedTable> tables = DumpedTable.ReadAll(loaded);
+        for (int known = -1; known < names.Count && faults.Count > 0; faults = IntegrityCheck.Faults(loaded, rules))
+        {
+            known = names.Count;
+            names.UnionWith(faults.Where(IsOfIndex).Select(NameIn));
+            names.UnionWith(
+                from fault in faults.Where(IntegrityCheck.IsFullTextFault)
+                from table in tables
+                where IntegrityCheck.IsFullTextFault(fault, table)
+                select RawText.Readable(table.Name)
+            );
+            try
+            {
+                RebuildFullTextIndexes(loaded, faults);
+                loaded.Execute(string.Join(';', StatementsFor(faults)));
+            }
+            catch (SqliteException exception) when (ErrorClass.IsResult(exception.Code, fileFailed: false))
+            {
+                // The rebuild of all indexes reports the error.
+                break;
+            }
+        }
+
+        return names;
     }
 
     // Rebuilds the faulty full-text indexes that store their own content.

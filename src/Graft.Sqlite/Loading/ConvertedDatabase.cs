@@ -35,6 +35,7 @@ internal sealed class ConvertedDatabase : PlainStream
     /// <param name="factory">Opens the files.</param>
     /// <param name="files">The directory for up to two temporary copies.</param>
     /// <param name="worker">The worker that runs SQLite.</param>
+    /// <param name="warnings">Receives the unmet needs of the schema, and the rebuilt indexes.</param>
     /// <param name="cancellation">Cancels the conversion.</param>
     /// <returns>
     /// The converted database to write to the log, or the reason for rejecting the source. Both are null if the source
@@ -48,6 +49,7 @@ internal sealed class ConvertedDatabase : PlainStream
         ConnectionFactory factory,
         Generations files,
         SqliteWorker worker,
+        List<string> warnings,
         CancellationToken cancellation
     )
     {
@@ -78,7 +80,7 @@ internal sealed class ConvertedDatabase : PlainStream
 
             source.Position = 0;
             string? reason = null;
-            await worker.RunAsync(() => reason = Convert(factory, original, converted, out changed));
+            await worker.RunAsync(() => reason = Convert(factory, original, converted, warnings, out changed));
             changed ??= isCompressed ? original : null;
             if (reason is not null)
             {
@@ -150,20 +152,33 @@ internal sealed class ConvertedDatabase : PlainStream
         }
     }
 
-    private static string? Convert(ConnectionFactory factory, string original, string converted, out string? changed)
+    private static string? Convert(
+        ConnectionFactory factory,
+        string original,
+        string converted,
+        List<string> warnings,
+        out string? changed
+    )
     {
         changed = null;
         try
         {
             using SqliteConnection database = factory.OpenCopy(original);
             bool isFromLibsql = LibsqlIndexes.Convert(database);
+            string[] missing =
+            [
+                .. from need in BuiltInNames.FindOtherNeeds(database)
+                where !need.IsMetBy(factory.Extensions)
+                select need.Warning,
+            ];
+            warnings.AddRange(missing);
             SqlRules rules = factory.Rules with { ComparesIndexes = true };
             if (
-                LoadedDatabase.Refuse(database, rules, SqlErrors.Standard, builds: true, out bool hasBuilt) is
+                LoadedDatabase.Refuse(database, rules, SqlErrors.Standard, builds: true, out bool hasBuilt, warnings) is
                 { } reason
             )
             {
-                return reason;
+                return string.Join("; ", missing.Prepend(reason));
             }
 
             if (isFromLibsql || OwnPages.Lacks(database))

@@ -100,7 +100,14 @@ public sealed class DatabaseFile : IDisposable
     public static bool Make(string path, TextReader sql, string? library, SqlTimeZone timeZone) =>
         Make(path, sql, library, timeZone, new DumpCounters());
 
-    internal static bool Make(string path, TextReader sql, string? library, SqlTimeZone timeZone, DumpCounters counters)
+    internal static bool Make(
+        string path,
+        TextReader sql,
+        string? library,
+        SqlTimeZone timeZone,
+        DumpCounters counters,
+        ExtensionSet? extensions = null
+    )
     {
         ArgumentNullException.ThrowIfNull(timeZone);
         ArgumentException.ThrowIfNullOrEmpty(path);
@@ -122,6 +129,7 @@ public sealed class DatabaseFile : IDisposable
             // D1 doesn't turn them off, and may fill a table before it creates the referenced table.
             connection.Execute("PRAGMA foreign_keys=OFF");
             connection.TimeZone = timeZone;
+            extensions?.AddTo(connection);
             using var vectors = new VectorSearch(connection);
             var statements = new StatementReader(sql);
             for (ReadOnlySpan<byte> statement = statements.Next(); !statement.IsEmpty; statement = statements.Next())
@@ -194,7 +202,16 @@ public sealed class DatabaseFile : IDisposable
     /// <exception cref="DatabaseFileException">
     /// The database could not be read, or the copy could not be written.
     /// </exception>
-    public void CopyTo(string path) =>
+    public void CopyTo(string path) => CopyTo(path, warnings: null);
+
+    /// <summary>Adds extensions, for the checks and copies that follow.</summary>
+    internal void Use(ExtensionSet extensions) => extensions.AddTo(_connection);
+
+    /// <inheritdoc cref="BuiltInNames.FindOtherNeeds"/>
+    internal List<SchemaNeed> FindNeeds() => Wrap(() => BuiltInNames.FindOtherNeeds(_connection));
+
+    /// <summary>Copies the database, and adds a warning for each index that had to be rebuilt.</summary>
+    internal void CopyTo(string path, List<string>? warnings) =>
         Wrap(() =>
         {
             using SqliteConnection copy = SqliteConnection.Open(
@@ -218,8 +235,9 @@ public sealed class DatabaseFile : IDisposable
             copy.Execute("PRAGMA journal_mode=DELETE");
             try
             {
+                _connection.Extensions.AddTo(copy);
                 LibsqlIndexes.ConvertAndShrink(copy);
-                IndexRepair.FindReason(copy, RuleSets.Newest, SqlErrors.Standard, builds: true, out _);
+                IndexRepair.FindReason(copy, RuleSets.Newest, SqlErrors.Standard, builds: true, out _, warnings);
             }
             catch (SqliteException exception) when (!ErrorClass.IsNodeLocal(exception.Code))
             {
@@ -287,7 +305,8 @@ public sealed class DatabaseFile : IDisposable
     {
         try
         {
-            using SqliteStatement count = RawText.Prepare(_connection, $"SELECT count(*) FROM main.{table.Quoted}");
+            string rows = table.Storage.Count > 0 ? TableShape.Quoted($"{table.Name}_rowids") : table.Quoted;
+            using SqliteStatement count = RawText.Prepare(_connection, $"SELECT count(*) FROM main.{rows}");
             return count.StepOrThrow() ? count.Integer(0) : 0;
         }
         catch (SqliteException failed)

@@ -142,17 +142,19 @@ internal static class LoadedDatabase
     /// <param name="errors">The wording of errors.</param>
     /// <param name="builds">Whether to rebuild inconsistent indexes, if the rule set checks them.</param>
     /// <param name="hasBuilt">Whether indexes were rebuilt.</param>
+    /// <param name="warnings">Receives a line for each inconsistent index that is rebuilt.</param>
     internal static string? Refuse(
         SqliteConnection loaded,
         SqlRules rules,
         SqlErrors errors,
         bool builds,
-        out bool hasBuilt
+        out bool hasBuilt,
+        List<string>? warnings = null
     )
     {
         hasBuilt = false;
         string? fault =
-            rules.ComparesIndexes ? IndexRepair.FindReason(loaded, rules, errors, builds, out hasBuilt)
+            rules.ComparesIndexes ? IndexRepair.FindReason(loaded, rules, errors, builds, out hasBuilt, warnings)
             : IntegrityCheck.EarlierVerdict(loaded, opensAll: !rules.LeavesUnopenedIndexes) is { } verdict
                 ? errors.CorruptDatabase(verdict)
             : null;
@@ -179,7 +181,7 @@ internal static class LoadedDatabase
             : rules.RejectsKeysToOwnTables
             && OwnTableReferences.Find(loaded, SchemaObject.ReadAll(loaded), rules) is { } key
                 ? key
-            : ForeignModule(loaded, rules) is { } module ? errors.ModuleNotAllowed(module)
+            : FindModuleError(loaded, rules, errors) is { } module ? module
             : TableWithLastRowId(loaded, rules) is { } table ? errors.ContainsMaximumRowId(table)
             : null;
     }
@@ -208,7 +210,7 @@ internal static class LoadedDatabase
         }
     }
 
-    private static string? ForeignModule(SqliteConnection loaded, SqlRules rules)
+    private static string? FindModuleError(SqliteConnection loaded, SqlRules rules, SqlErrors errors)
     {
         using SqliteStatement tables = loaded.Prepare(
             "SELECT sql FROM sqlite_master WHERE type='table' AND sql LIKE 'CREATE VIRTUAL%'"
@@ -216,9 +218,9 @@ internal static class LoadedDatabase
         while (tables.StepOrThrow())
         {
             string module = Modules.Of(Encoding.UTF8.GetString(tables.Bytes(0)), rules);
-            if (!Modules.IsAllowed(Encoding.UTF8.GetBytes(module), rules))
+            if (Modules.WhyNotUse(module, rules, errors, loaded.Extensions) is { } error)
             {
-                return module;
+                return error;
             }
         }
 

@@ -31,6 +31,9 @@ internal sealed unsafe class SqliteConnection : IDisposable
 
     internal SqliteLibrary Library { get; }
 
+    /// <summary>The extensions that were added to the connection.</summary>
+    internal ExtensionSet Extensions { get; set; } = ExtensionSet.None;
+
     /// <summary>The native handle.</summary>
     /// <exception cref="ObjectDisposedException">The connection is closed.</exception>
     internal nint Handle => _handle != 0 ? _handle : throw new ObjectDisposedException(nameof(SqliteConnection));
@@ -106,6 +109,10 @@ internal sealed unsafe class SqliteConnection : IDisposable
         library.Configure(handle, ConfigureQuotedTextInSchema, 1);
         return new SqliteConnection(library, handle, other => Open(library, other ?? path, flags, vfs), closed);
     }
+
+    /// <summary>Opens an empty in-memory database.</summary>
+    internal static SqliteConnection OpenInMemory(SqliteLibrary library) =>
+        Open(library, ":memory:", OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex, vfs: null);
 
     /// <summary>Whether there are outstanding deferred foreign key violations.</summary>
     internal bool HasOpenForeignKeys()

@@ -9,4 +9,7 @@ public sealed class SqliteLibraryException(string message) : Exception(message)
 {
     /// <summary>The description of the engine that the cluster requires, if this node lacks that engine.</summary>
     internal string? RequiredEngine { get; init; }
+
+    /// <summary>Why an extension was refused, without its name and path; null for other errors.</summary>
+    internal string? ExtensionFault { get; init; }
 }

@@ -38,7 +38,10 @@ internal sealed class ReplicaServices
                 enginesDirectory,
                 followsForeignKeys: options.ExplicitForeignKeys is null
             )
-        );
+        )
+        {
+            Extensions = ExtensionCheck.Load(options.Extensions, library),
+        };
         Writer = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true);
         Transactions = new TransactionManager(
             () => ForClient(current()?.TransactionSource),
@@ -72,6 +75,9 @@ internal sealed class ReplicaServices
     internal SqliteWorker Writer { get; }
 
     internal ClusterEngineConfig EngineConfig { get; }
+
+    /// <inheritdoc cref="ClusterEngineConfig.Extensions"/>
+    internal ExtensionSet Extensions => EngineConfig.Extensions;
 
     internal AccountStore Accounts { get; } = new();
 

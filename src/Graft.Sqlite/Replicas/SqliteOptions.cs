@@ -21,6 +21,12 @@ public sealed record SqliteOptions
     public string? Library { get; init; }
 
     /// <summary>
+    /// Gets the native extensions that this node has. They are loaded and checked in this process when the state
+    /// machine is created. SQL can use those that <see cref="SqliteDatabase.SetExtensionsAsync"/> has enabled.
+    /// </summary>
+    public IReadOnlyList<SqliteExtension> Extensions { get; init; } = [];
+
+    /// <summary>
     /// Gets whether a new cluster enforces foreign keys. The default is true. If this is not set, the node uses the
     /// value that its cluster has agreed on. A different value takes effect once all members have been started with it.
     /// </summary>

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 
 namespace Graft.Sqlite;
@@ -24,6 +25,18 @@ internal static class Modules
     private static readonly string[] OfFullText5 = ["data", "idx", "content", "docsize", "config"];
     private static readonly string[] OfTree = ["node", "parent", "rowid"];
     private static readonly string[] OfFullText = ["content", "segments", "segdir", "docsize", "stat"];
+
+    // sqlite-vec allows 16 vector columns and 16 metadata columns. It doesn't declare vector_chunks as a shadow table.
+    private static readonly string[] OfVectors =
+    [
+        "info",
+        "chunks",
+        "rowids",
+        "auxiliary",
+        .. from kind in (string[])["vector_chunks", "metadatachunks", "metadatatext"]
+        from number in Enumerable.Range(0, 16)
+        select kind + number.ToString("00", CultureInfo.InvariantCulture),
+    ];
 
     /// <summary>Returns the module of a virtual table.</summary>
     /// <param name="sql">The table's SQL as stored in the schema.</param>
@@ -70,6 +83,7 @@ internal static class Modules
             "FTS5" => OfFullText5,
             "FTS3" or "FTS4" => OfFullText,
             "RTREE" or "RTREE_I32" or "GEOPOLY" => OfTree,
+            "VEC0" => OfVectors,
             _ => [],
         };
 
@@ -97,6 +111,24 @@ internal static class Modules
             ? errors.LoadsCode(Encoding.UTF8.GetString(function))
         : OwnNames.BeginsWith(function, "geopoly_"u8) ? errors.Uninterruptible(Encoding.UTF8.GetString(function))
         : null;
+
+    /// <summary>Whether an extension may add a module, given its name in lower case.</summary>
+    internal static bool IsOfExtension(string name) => name is "vec0" or "vec_each";
+
+    /// <summary>Returns the reason that a database can't have a table of a module; null if it can.</summary>
+    internal static string? WhyNotUse(string module, SqlRules rules, SqlErrors errors, ExtensionSet extensions)
+    {
+        string name = NameText.Fold(module);
+        return IsAllowed(Encoding.UTF8.GetBytes(module), rules) || (IsOfExtension(name) && extensions.Provides(name))
+                ? null
+            : rules.LoadsExtensions && !IsForbidden(name) ? SqlErrors.ModuleMissing(module)
+            : errors.ModuleNotAllowed(module);
+    }
+
+    private static bool IsForbidden(string name) =>
+        name is "dbstat" or "geopoly" or "bytecode" or "tables_used"
+        || name.StartsWith("sqlite_", StringComparison.Ordinal)
+        || name.StartsWith("pragma_", StringComparison.Ordinal);
 
     internal static bool IsAllowed(ReadOnlySpan<byte> name, SqlRules rules) =>
         Allowed.Contains(Encoding.UTF8.GetString(name)) || (rules.AllowsEffects && OwnNames.Is(name, "fts3tokenize"u8));

@@ -87,6 +87,7 @@ internal sealed class SqliteImage(
                     if (vacuum)
                     {
                         written = files.NewImage();
+                        PlaceholderFunctions.Register(target);
                         OwnPages.Copy(target, written);
                     }
                 }

@@ -17,7 +17,8 @@ internal sealed class TriggerSuspension
         _virtualTables =
         [
             .. database
-                .Texts("SELECT name FROM main.sqlite_master WHERE type='table' AND rootpage=0")
+                .Texts("SELECT name, sql FROM main.sqlite_master WHERE type='table' AND rootpage=0")
+                .Where(static row => VirtualTable.Read(row[1]) is not { IsOfExtension: true })
                 .Select(static row => RawText.Key(row[0])),
         ];
 

@@ -89,6 +89,7 @@ internal sealed class UndoPlanner
             using SqliteConnection before = UndoDatabase.Open(library, request.Before);
             List<DumpedTable> tables = DumpedTable.ParentsFirst(before, DumpedTable.ReadAll(before));
             using SqliteConnection copy = UndoDatabase.Open(library, request.Current);
+            request.Extensions.AddTo(copy);
             var database = new UndoDatabase(copy, request.BytesMax, cancellationToken);
             database.Execute(
                 $"PRAGMA trusted_schema=OFF; PRAGMA synchronous=OFF; ATTACH {PathOf(request.Before)} AS {Before};"

@@ -45,6 +45,9 @@ internal sealed record UndoRequest(
     /// <summary>The SQLite library to use, as in <see cref="SqliteOptions.Library"/>.</summary>
     internal string? Library { get; init; }
 
+    /// <summary>The extensions that the schema may use.</summary>
+    internal ExtensionSet Extensions { get; init; } = ExtensionSet.None;
+
     /// <summary>The budget of the node that plans a preview; null for no limit.</summary>
     internal SqliteMemory? Memory { get; init; }
 }

@@ -21,6 +21,9 @@ internal sealed class ClusterEngineConfig(Engines engines)
     /// <summary>The engines available to this node.</summary>
     internal Engines Engines { get; } = engines;
 
+    /// <summary>This node's extensions, with none enabled. They aren't part of an engine's fingerprint.</summary>
+    internal ExtensionSet Extensions { get; init; } = ExtensionSet.None;
+
     /// <summary>The engine that this node currently uses.</summary>
     internal Engine Current { get; set; } = engines.Own;
 

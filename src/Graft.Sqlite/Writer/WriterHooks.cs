@@ -35,7 +35,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
 
     internal WriterHooks(SqliteConnection connection, SqlRules rules, TemporarySchema temporary)
     {
-        (_connection, Authorizer) = (connection, new WriteAuthorizer(rules, temporary));
+        (_connection, Authorizer) = (connection, new WriteAuthorizer(rules, temporary, connection.Extensions));
         _self = GCHandle.Alloc(this);
         nint argument = GCHandle.ToIntPtr(_self);
         SqliteLibrary library = connection.Library;

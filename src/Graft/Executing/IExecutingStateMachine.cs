@@ -16,6 +16,12 @@ internal interface IExecutingStateMachine : IDiskStateMachine
     /// </summary>
     bool CanExecute { get; }
 
+    /// <summary>Why <see cref="CanExecute"/> is false, and the remedy; null for a general message.</summary>
+    string? WhyNotExecute => null;
+
+    /// <summary>The native extensions that this node has, separated by commas; null if it has none.</summary>
+    string? LoadedExtensions => null;
+
     /// <summary>Called once by the node that drives this state machine, before the state is opened.</summary>
     /// <param name="alarm">Reports a problem that does not halt the node to the operator, from any thread.</param>
     /// <param name="halt">Halts the node because the state has failed, from any thread. Returns immediately.</param>

@@ -42,8 +42,12 @@ internal sealed class LeaderExecutor(
     /// <summary>The reason that this node can't execute commands, or null.</summary>
     internal string? Problem =>
         _isStuck ? $"A command did not stop within {StopLimit.TotalSeconds:0} s. If it never stops, restart the node."
-        : !machine.CanExecute ? "The state machine can apply effects, but can't execute commands on this node."
+        : !machine.CanExecute
+            ? machine.WhyNotExecute ?? "The state machine can apply effects, but can't execute commands on this node."
         : _fault;
+
+    /// <inheritdoc cref="IExecutingStateMachine.CanExecute"/>
+    internal bool IsSupported => machine.CanExecute;
 
     /// <summary>Whether the open executor must be closed.</summary>
     internal bool IsUnusable => Runner is { } runner && (!machine.CanExecute || runner.Failure is not null);

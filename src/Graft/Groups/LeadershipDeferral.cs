@@ -56,6 +56,9 @@ internal sealed class LeadershipDeferral(
     /// <summary>Whether this leader replicates effects, but can't execute commands.</summary>
     internal bool CannotExecute { get; set; }
 
+    /// <summary>Whether this node knows that it could not execute commands as the leader.</summary>
+    internal bool LacksExecutor { get; set; }
+
     /// <summary>Whether this leader is busy with a long write, which a leadership transfer would abort.</summary>
     internal bool HasLongWrite { get; set; }
 
@@ -104,6 +107,7 @@ internal sealed class LeadershipDeferral(
             ? "it is not a voter"
         : poison.IsDelayingSuspect ? Impairment.Halted.Describe()
         : Fitness.Impairment.Describe() is { } impairment ? impairment
+        : LacksExecutor ? "it can't execute writes"
         : IsLowOnSpace ? "it is low on disk space"
         : CompareClocks(now) < TimeSpan.Zero ? "its clock is ahead of the other voters' clocks"
         : null;

@@ -79,7 +79,8 @@ internal static class CredentialFileRules
                 yield return Unusable(ArchiveKeyFile, member, "archive key file", key);
             }
 
-            if (SecretProblem.Text(vitals) is null && ConfigurationProblem.Text(vitals) is { } invalid)
+            string? invalid = ConfigurationProblem.Text(vitals) ?? ExtensionFacts.FindRestartProblem(vitals);
+            if (SecretProblem.Text(vitals) is null && invalid is not null)
             {
                 yield return Unusable(Configuration, member, "configuration", invalid);
             }

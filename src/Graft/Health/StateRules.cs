@@ -50,7 +50,7 @@ internal static class StateRules
     internal static readonly ConditionKind Executor = new(
         "executor",
         HealthQuestion.Write,
-        "A node can't execute writes, for example because it has another build of SQLite.",
+        "A node can't execute writes, for example because it has another build of SQLite or lacks an extension.",
         "Restart it with the same release, library and settings as the other nodes."
     );
 

@@ -4,7 +4,9 @@ using Graft.Network;
 
 namespace Graft;
 
-/// <summary>Checks that all members of a group can switch to effects replication. Runs on any member.</summary>
+/// <summary>
+/// Checks that all members of a group can switch to effects replication, or to other extensions. Runs on any member.
+/// </summary>
 /// <remarks>
 /// A witness receives no payloads, but installs snapshots, and an older release halts at a snapshot from after the
 /// switch. So a witness only has to respond.
@@ -28,6 +30,55 @@ internal sealed class SwitchPreflight(GroupActor group, Endpoint endpoint, NodeC
         );
         string obstacles = string.Join("; ", answers.OfType<string>());
         return obstacles.Length > 0 ? status.WithNames(obstacles) : null;
+    }
+
+    /// <summary>Checks a fact in the health report of every member that stores data.</summary>
+    /// <param name="fact">The fact.</param>
+    /// <param name="own">This node's value.</param>
+    /// <param name="findObstacle">Returns what is wrong with a value, to follow the member's name; or null.</param>
+    /// <param name="cancellation">Cancels the check.</param>
+    /// <returns>The obstacles; null if there are none.</returns>
+    internal async Task<string?> CheckFactAsync(
+        Fact fact,
+        string? own,
+        Func<string?, string?> findObstacle,
+        CancellationToken cancellation
+    )
+    {
+        GroupStatus status = await group.GetGroupStatusAsync();
+        IEnumerable<Member> members = status.Membership.Members.ToArray().Where(static each => !each.IsWitness);
+        string?[] found = await ContextTasks.WhenAllAsync(
+            members.Select(async each => await CheckAsync(each.Id) is { } text ? $"{each.Id} {text}" : null)
+        );
+        return string.Join("; ", found.OfType<string>()) is { Length: > 0 } all ? status.WithNames(all) : null;
+
+        async Task<string?> CheckAsync(NodeId member)
+        {
+            if (member == status.Node)
+            {
+                return findObstacle(own);
+            }
+
+            try
+            {
+                CallReply reply = await endpoint.CallAsync(
+                    member,
+                    CallMethod.Vitals,
+                    GroupRegistry.First,
+                    default,
+                    group.DefaultTimeout,
+                    hops: 0,
+                    cancellation
+                );
+                return reply.Status == ReplyStatus.Done
+                    ? findObstacle(fact.Text(NodeVitals.TryRead(reply.Body.Span)))
+                    : "sent no health report";
+            }
+            catch (CallException exception)
+            {
+                return $"is unreachable ({exception.Message})";
+            }
+        }
     }
 
     /// <summary>Compares the members' states while writes continue.</summary>

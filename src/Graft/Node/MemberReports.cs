@@ -173,6 +173,7 @@ internal sealed class MemberReports
                     BlockingWork = Either(vitals.BlockingWork, machine.BlockingWork),
                     Damage = Either(vitals.Damage, machine.Damage),
                 };
+                vitals = ExtensionFacts.Loaded.Set(vitals, machine.LoadedExtensions);
             }
         }
 

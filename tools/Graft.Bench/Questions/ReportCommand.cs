@@ -42,6 +42,7 @@ internal static class ReportCommand
               replication                                                  effects against statement replication
               changes                                                      the delay and cost of row changes
               vectors                                                      vector search against libSQL
+              sqlite-vec                                                   sqlite-vec against a local file
               core, log, wire, follower                                    consensus, disk, encoding, allocations
             """;
 

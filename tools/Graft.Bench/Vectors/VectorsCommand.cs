@@ -34,9 +34,16 @@ internal static class VectorsCommand
     private const string Read = "SELECT count(*) FROM item WHERE embedding = x'00'";
 
     // The runtime optimizes a method only after it has been running for a while.
-    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(3);
+    internal static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(3);
 
-    internal static async Task<int> RunAsync(ReadOnlyMemory<string> args)
+    internal static Task<int> RunAsync(ReadOnlyMemory<string> args) => RunAsync(args, Usage, MeasureAsync);
+
+    /// <summary>Runs a measurement, given a scratch directory and the numbers of rows, dimensions and rounds.</summary>
+    internal static async Task<int> RunAsync(
+        ReadOnlyMemory<string> args,
+        string usage,
+        Func<string, int, int, int, CancellationToken, Task<string>> measure
+    )
     {
         var sizes = new Dictionary<string, int>(StringComparer.Ordinal)
         {
@@ -48,7 +55,7 @@ internal static class VectorsCommand
         {
             if (option[0] is "--help" or "-h")
             {
-                await Console.Out.WriteLineAsync(Usage);
+                await Console.Out.WriteLineAsync(usage);
                 return BenchCommand.Success;
             }
 
@@ -59,7 +66,7 @@ internal static class VectorsCommand
                 || value <= 0
             )
             {
-                await Console.Error.WriteLineAsync($"Invalid option: {string.Join(' ', option)}\n\n{Usage}");
+                await Console.Error.WriteLineAsync($"Invalid option: {string.Join(' ', option)}\n\n{usage}");
                 return BenchCommand.BadArguments;
             }
 
@@ -71,7 +78,7 @@ internal static class VectorsCommand
             string root = Directory.CreateTempSubdirectory("graft-vectors-").FullName;
             try
             {
-                return await MeasureAsync(root, sizes["--rows"], sizes["--dimensions"], sizes["--rounds"], stop);
+                return await measure(root, sizes["--rows"], sizes["--dimensions"], sizes["--rounds"], stop);
             }
             finally
             {
@@ -96,11 +103,7 @@ internal static class VectorsCommand
 
         await using IHttpCluster node = await OwnHttpCluster.StartAsync(root, otherBuild: null, [], nodes: 1, stop);
         using var http = new HttpClient { BaseAddress = node.Leader, Timeout = Timeout.InfiniteTimeSpan };
-        using (var upload = new StreamContent(File.OpenRead(file)))
-        {
-            upload.Headers.ContentType = new MediaTypeHeaderValue("application/octet-stream");
-            await PostAsync(http, "/db/load", upload, stop);
-        }
+        await LoadAsync(http, file, stop);
 
         await RunSqlAsync(http, "/db/execute", "CREATE INDEX nearest ON item(libsql_vector_idx(embedding))", stop);
         for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < WarmUp; )
@@ -171,17 +174,23 @@ internal static class VectorsCommand
         return text.ToString();
     }
 
-    // Returns the text of one more vector, for the searches.
     private static string CreateFile(string path, int rows, int dimensions)
     {
-        var random = new Random(1);
         using SqliteConnection connection = SqliteConnection.Open(
             SqliteLibrary.Load(null),
             path,
             OpenFlags.ReadWrite | OpenFlags.Create,
             vfs: null
         );
-        connection.Execute($"BEGIN; CREATE TABLE item(id INTEGER PRIMARY KEY, embedding F32_BLOB({dimensions}))");
+        connection.Execute($"CREATE TABLE item(id INTEGER PRIMARY KEY, embedding F32_BLOB({dimensions}))");
+        return Fill(connection, rows, dimensions);
+    }
+
+    /// <summary>Inserts random vectors, and returns the text of one more, for the searches.</summary>
+    internal static string Fill(SqliteConnection connection, int rows, int dimensions)
+    {
+        var random = new Random(1);
+        connection.Execute("BEGIN");
         using (SqliteStatement insert = connection.Prepare("INSERT INTO item(embedding) VALUES (?1)"))
         {
             for (int row = 0; row < rows; row++)
@@ -197,7 +206,7 @@ internal static class VectorsCommand
         float[] Next() => [.. Enumerable.Range(0, dimensions).Select(_ => random.NextSingle() - 0.5f)];
     }
 
-    private static async Task<Timing[]> TimeAsync(
+    internal static async Task<Timing[]> TimeAsync(
         HttpClient http,
         IHttpCluster node,
         string[] queries,
@@ -219,6 +228,13 @@ internal static class VectorsCommand
         }
 
         return [.. timings];
+    }
+
+    internal static async Task LoadAsync(HttpClient http, string file, CancellationToken stop)
+    {
+        using var upload = new StreamContent(File.OpenRead(file));
+        upload.Headers.ContentType = new MediaTypeHeaderValue("application/octet-stream");
+        await PostAsync(http, "/db/load", upload, stop);
     }
 
     private static Timing[] TimeRival(string script, string[] arguments)
@@ -245,7 +261,7 @@ internal static class VectorsCommand
         return await PostAsync(http, path, body, stop);
     }
 
-    private static async Task<JsonNode> PostAsync(
+    internal static async Task<JsonNode> PostAsync(
         HttpClient http,
         string path,
         HttpContent body,
@@ -259,5 +275,5 @@ internal static class VectorsCommand
             : throw new BenchmarkFailedException($"POST {path} failed: {text}");
     }
 
-    private readonly record struct Timing(double Ms, double CpuMs, string Result);
+    internal readonly record struct Timing(double Ms, double CpuMs, string Result);
 }

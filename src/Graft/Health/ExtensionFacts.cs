@@ -1,0 +1,27 @@
+using Graft.Network;
+
+namespace Graft;
+
+/// <summary>What a node reports about SQLite extensions. Each value is a comma-separated list.</summary>
+internal static class ExtensionFacts
+{
+    /// <summary>The extensions that the node was started with.</summary>
+    internal static readonly Fact Loaded = new("extensions-loaded");
+
+    /// <summary>The database's setting; absent if the database can't have extensions.</summary>
+    internal static readonly Fact Enabled = new("extensions");
+
+    /// <summary>The loaded extensions that the node's configuration no longer lists.</summary>
+    internal static readonly Fact Dropped = new("extensions-dropped");
+
+    /// <summary>Returns which enabled extension the node would lack after a restart; null if none.</summary>
+    internal static string? FindRestartProblem(NodeVitals? vitals) =>
+        Dropped
+            .Text(vitals)
+            ?.Split(',')
+            .Intersect((Enabled.Text(vitals) ?? "").Split(','), StringComparer.Ordinal)
+            .FirstOrDefault()
+            is { } lost
+            ? $"the node would lack the extension {lost}, which the database uses"
+            : null;
+}
