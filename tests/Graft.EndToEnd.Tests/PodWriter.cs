@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net.Http.Headers;
 using System.Text;
@@ -14,7 +15,7 @@ internal sealed class PodWriter : IAsyncDisposable
     private readonly Pods _pods;
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(3) };
     private readonly CancellationTokenSource _stop;
-    private readonly HashSet<long> _confirmed = [];
+    private readonly ConcurrentBag<long> _confirmed = [];
     private Task _running = Task.CompletedTask;
     private int _next;
 
@@ -44,16 +45,20 @@ internal sealed class PodWriter : IAsyncDisposable
         var writer = new PodWriter(pods);
         await Poll.UntilAsync(() => writer.TryAsync("CREATE TABLE IF NOT EXISTS writes(number INTEGER PRIMARY KEY)"));
 
+        // The caller may take the majority away at once, so there must already be a write to lose.
+        await Poll.UntilAsync(() => writer.TryAsync("INSERT OR IGNORE INTO writes VALUES (0)"));
+        writer._confirmed.Add(0);
         writer._running = Task.Run(writer.WriteAsync, CancellationToken.None);
         return writer;
     }
 
-    /// <summary>Stops writing and asserts that every acknowledged number is present.</summary>
+    /// <summary>Waits for one more write, and asserts that every acknowledged number is present.</summary>
     internal async Task AssertNothingLostAsync()
     {
+        int before = _confirmed.Count;
+        await Poll.UntilAsync(() => _confirmed.Count > before);
         await _stop.CancelAsync();
         await _running;
-        Assert.NotEmpty(_confirmed);
         string rows = await _pods.RunAsync(
             0,
             "query",
