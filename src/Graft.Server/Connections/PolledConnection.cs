@@ -94,7 +94,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
         );
 
     private static bool IsLoss(Exception failure) =>
-        failure is IOException or SocketException or ObjectDisposedException;
+        failure is IOException or SocketException or ObjectDisposedException or OutOfMemoryException;
 
     private ValueTask<int> ReadAsync() =>
         _bytes.ReadAsync(_input.Writer.GetMemory(ReadBytesMin), CancellationToken.None);

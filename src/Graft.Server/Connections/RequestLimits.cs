@@ -23,10 +23,12 @@ internal static class RequestLimits
     internal const int HeadBytesMax = AddressBytesMax + OtherHeadersBytesMax;
 
     /// <summary>
-    /// The read-ahead limit of every connection, authenticated or not. The web server's default is eight times as
-    /// large.
+    /// The read-ahead limit of every connection, authenticated or not. These bytes are buffered before the memory
+    /// budget can refuse the request, so the limit is small. The kernel buffers the rest.
     /// </summary>
-    internal const int ReadAheadBytes = 128 * 1024;
+    internal const int ReadAheadBytes = 32 * 1024;
+
+    private const int ConnectionWindowBytes = 128 * 1024;
 
     // The protocol's minimum is 64 KiB minus one byte (RFC 9113, 6.9.2), and one request must not use the whole
     // connection window.
@@ -47,7 +49,7 @@ internal static class RequestLimits
         limits.MaxRequestLineSize = AddressBytesMax;
         limits.Http2.MaxRequestHeaderFieldSize = AddressBytesMax;
         limits.MaxRequestHeadersTotalSize = HeadBytesMax;
-        limits.Http2.InitialConnectionWindowSize = ReadAheadBytes;
+        limits.Http2.InitialConnectionWindowSize = ConnectionWindowBytes;
         limits.Http2.InitialStreamWindowSize = StreamReadAheadBytes;
 
         // Legitimate clients send their headers at once. A slow client is only trying to keep the connection open.
