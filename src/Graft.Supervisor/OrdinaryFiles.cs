@@ -56,6 +56,12 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
         {
             TrySendRemoval(thread, real, path.Status.Kind);
         }
+
+        if (path.Status.Kind == FileKind.Directory && !real.IsEmpty)
+        {
+            // A concurrent rename of the directory would fail, and yet seem to have moved it.
+            tracker?.BeginRename(new RunningRename(real.ToArray(), [], path.Status.Identity, static () => { }));
+        }
     }
 
     internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);
@@ -79,13 +85,10 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
 
         if (isSent && (kind == FileKind.Directory || (isExchange && to.Status.Kind == FileKind.Directory)))
         {
-            TrySendName(
-                isExchange ? HintKind.Exchanging : HintKind.RenamingTo,
-                thread,
-                FindReplicated(thread, to, kind)
-            );
+            byte[] target = FindReplicated(thread, to, kind).ToArray();
+            TrySendName(isExchange ? HintKind.Exchanging : HintKind.RenamingTo, thread, target);
             byte[] real = source.ToArray();
-            tracker?.BeginRename(new RunningRename(real, from.Status.Identity, () => SendFailure(real)));
+            tracker?.BeginRename(new RunningRename(real, target, from.Status.Identity, () => SendFailure(real)));
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed class PathCalls(
     private readonly CallerPath _path = new();
     private readonly CallerPath _target = new();
 
-    /// <summary>The calls that must be handled again soon, because a database is busy or being replaced.</summary>
+    /// <summary>The calls that must be handled again soon, because a database or directory is busy.</summary>
     internal Queue<Notification> Delayed { get; } = [];
 
     internal void Open(in Notification call)
@@ -150,8 +150,13 @@ internal sealed class PathCalls(
                 return;
             }
 
-            files.OnDelete(call.Process, _path);
+            if (TryDelayForRename(call, _path))
+            {
+                return;
+            }
+
             tracker?.OnReplace(_path);
+            files.OnDelete(call.Process, _path);
         }
 
         listener.Continue(call.Id);
@@ -183,7 +188,9 @@ internal sealed class PathCalls(
             Pass(call, outcome);
         }
         else if (
-            MayReplace(call, _path)
+            !TryDelayForRename(call, _path)
+            && !TryDelayForRename(call, _target)
+            && MayReplace(call, _path)
             && MayReplace(call, _target)
             && tracker?.TryRefuseNewName(call, _path.Status.Identity, _path, _target) != true
             && (
@@ -274,6 +281,17 @@ internal sealed class PathCalls(
         {
             tracker?.OnCandidateOpened(_path);
         }
+    }
+
+    private bool TryDelayForRename(in Notification call, CallerPath path)
+    {
+        bool isDelayed = tracker?.AwaitsRename(call.Process, path) == true;
+        if (isDelayed)
+        {
+            Delayed.Enqueue(call);
+        }
+
+        return isDelayed;
     }
 
     // A call whose target is unknown might refer to a database, so it must fail.

@@ -63,6 +63,12 @@ internal sealed unsafe class CallFilter
         {
             AddSandboxes();
         }
+        else if (tracksWrites)
+        {
+            // Only a tracer can add the SendFilter later, to just the processes that need it.
+            If((uint)SystemCall.SendMessage, Notify);
+            If((uint)SystemCall.SendMessages, Notify);
+        }
 
         AddPlaceholders(isTraced);
         For(SystemCall.Write, AddWrite);

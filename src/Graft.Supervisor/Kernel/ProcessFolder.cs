@@ -125,6 +125,16 @@ internal static unsafe class ProcessFolder
         return Utf8Parser.TryParse(Field(text, "pos:\t"u8), out position, out _) && isRead;
     }
 
+    /// <summary>Returns whether a descriptor is a Unix socket with descriptors that are still to be received.</summary>
+    internal static bool HasQueuedDescriptors(int process, int descriptor)
+    {
+        // unix_show_fdinfo in net/unix/af_unix.c prints their number.
+        Span<byte> path = stackalloc byte[PathMax];
+        Span<byte> text = stackalloc byte[128];
+        WritePath(path, process, "/fdinfo/"u8, descriptor);
+        return Linux.TryReadStart(path, text) && Field(text, "scm_fds: "u8) is [not (byte)'0', ..];
+    }
+
     /// <summary>Opens the file of a process's descriptor again, without blocking. Returns -1 on error.</summary>
     internal static int Reopen(int process, int descriptor, int flags)
     {

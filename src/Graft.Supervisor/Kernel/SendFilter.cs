@@ -4,11 +4,12 @@ namespace Graft.Supervisor;
 
 /// <summary>Makes a process and its future children stop for the tracer before they can send a descriptor.</summary>
 /// <remarks>
-/// Servers send ordinary responses with <c>sendmsg</c>, so the <see cref="CallFilter"/> must not intercept it. This
-/// second filter is only for processes with synchronous descriptors. A signal can't interrupt its stops.
+/// Servers send ordinary responses with <c>sendmsg</c>, so the <see cref="CallFilter"/> intercepts it only if there is
+/// no tracer. This second filter is only for processes with synchronous descriptors. No signal interrupts its stops.
 /// </remarks>
 /// <param name="injector">Makes a process install the filter.</param>
-internal sealed class SendFilter(CallInjector injector)
+/// <param name="isNeeded">False if the <see cref="CallFilter"/> intercepts all sends.</param>
+internal sealed class SendFilter(CallInjector injector, bool isNeeded)
 {
     /// <summary>The event message of this filter's stops.</summary>
     internal const long Mark = 0x4752;
@@ -41,14 +42,17 @@ internal sealed class SendFilter(CallInjector injector)
     /// kill the process for the attempt.
     /// </remarks>
     internal bool TryInstall(CallListener listener, in Notification call) =>
-        !_attempted.ContainsKey(call.Process)
+        isNeeded
+        && !_attempted.ContainsKey(call.Process)
         && injector.Find(call.Process) is null
         && CountFilters(call.Process) == _initialFilters
         && injector.TryRequest(listener, call, new Installation(this, call.Process));
 
-    /// <summary>Returns whether a thread certainly has this filter, which it may have inherited.</summary>
+    /// <summary>Returns whether a thread's sends are certainly intercepted. It may have inherited the filter.</summary>
     internal bool Covers(int thread) =>
-        _attempted.GetValueOrDefault(thread) || (CountFilters(thread) > _initialFilters && !_hasOtherFilters);
+        !isNeeded
+        || _attempted.GetValueOrDefault(thread)
+        || (CountFilters(thread) > _initialFilters && !_hasOtherFilters);
 
     /// <summary>Records a suspended call that may add a filter.</summary>
     internal void OnAddingFilter(int thread) => _hasOtherFilters |= injector.Find(thread) is not Installation;

@@ -9,7 +9,8 @@ namespace Graft.Supervisor;
 /// </remarks>
 /// <param name="stops">Stops threads.</param>
 /// <param name="injector">Injects the syncs.</param>
-internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
+/// <param name="isTraced">Whether a tracer is expected.</param>
+internal sealed class WriteStepper(ThreadStops stops, CallInjector injector, bool isTraced)
 {
     private readonly ConcurrentDictionary<int, Mode> _threads = [];
 
@@ -33,7 +34,7 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
         AllCalls,
     }
 
-    internal SendFilter Sends { get; } = new(injector);
+    internal SendFilter Sends { get; } = new(injector, isNeeded: isTraced);
 
     internal CallInjector Injector => injector;
 
@@ -62,7 +63,7 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
     }
 
     /// <summary>Lists a process's synchronous descriptors whose writes the filter doesn't intercept.</summary>
-    internal static List<int> ListUntracked(int process) =>
+    private static List<int> ListUntracked(int process) =>
         ProcessFolder
             .ListNumbers(process, "/fd"u8)
             .FindAll(descriptor =>
@@ -207,13 +208,13 @@ internal sealed class WriteStepper(ThreadStops stops, CallInjector injector)
     private static bool IsSynchronous(int thread, int descriptor) =>
         ProcessFolder.TryReadPosition(thread, descriptor, out _, out int flags) && (flags & Linux.Synchronous) != 0;
 
-    private static bool IsSynchronousFile(int thread, int descriptor) =>
+    internal static bool IsSynchronousFile(int thread, int descriptor) =>
         IsSynchronous(thread, descriptor)
         && ProcessFolder.TryExamine(thread, descriptor, out FileStatus file)
         && file.Kind == FileKind.Regular;
 
-    // Without the SendFilter, only stepping shows that a process sends a descriptor, even a tracked one.
-    private List<int> ListUnwatched(int thread) =>
+    /// <summary>Lists the synchronous descriptors that a process can write to or send without being noticed.</summary>
+    internal List<int> ListUnwatched(int thread) =>
         Sends.Covers(thread)
             ? ListUntracked(thread)
             : ProcessFolder.ListNumbers(thread, "/fd"u8).FindAll(descriptor => IsSynchronousFile(thread, descriptor));

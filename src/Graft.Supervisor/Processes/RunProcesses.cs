@@ -41,7 +41,7 @@ internal sealed unsafe class RunProcesses : IDisposable
         _filter = new CallFilter((ulong)Spawner.PathBuffer, tracksWrites, isTraced);
         Stops = new ThreadStops(changed);
         Injector = new CallInjector(Stops);
-        Stepper = new WriteStepper(Stops, Injector);
+        Stepper = new WriteStepper(Stops, Injector, isTraced);
         _tracer = new SignalTracer(_filter, Stops, Injector, Stepper);
         _changed = changed;
         new Thread(StartAll) { IsBackground = true, Name = "program" }.Start();

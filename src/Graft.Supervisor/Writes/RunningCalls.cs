@@ -19,6 +19,8 @@ internal sealed class RunningCalls(ThreadStops stops)
     /// <summary>The number of calls that have begun.</summary>
     internal long Begun { get; private set; }
 
+    internal bool HasRenames => _renames.Count > 0;
+
     /// <summary>Makes a suspended call the current one. Its thread's previous call has ended.</summary>
     internal void OnCall(in Notification call)
     {
@@ -38,6 +40,26 @@ internal sealed class RunningCalls(ThreadStops stops)
                 TryRemove(thread, _calls[thread]);
             }
         }
+    }
+
+    /// <summary>Returns whether the current call must be retried later, before it moves or removes a path.</summary>
+    /// <remarks>Only the paths show a rename's outcome, so no other call may change them until that is known.</remarks>
+    internal bool AwaitsRename(ReadOnlySpan<byte> path)
+    {
+        bool overlaps = false;
+        foreach ((int thread, RunningRename rename) in _renames)
+        {
+            if (rename.Overlaps(path))
+            {
+                overlaps = true;
+                if (HasEnded(thread, _calls[thread]))
+                {
+                    Remove(thread);
+                }
+            }
+        }
+
+        return overlaps;
     }
 
     /// <summary>Records that the current call, a rename, is about to continue.</summary>
@@ -101,15 +123,16 @@ internal sealed class RunningCalls(ThreadStops stops)
         bool haveEnded = true;
         foreach ((int thread, Call call) in _calls)
         {
-            // A call that sleeps interruptibly, such as a splice from an empty pipe, may never end.
-            if (call.Sequence <= begun && ProcessFolder.IsActive(thread))
-            {
-                haveEnded &= !stops.TryRequest(thread) && Environment.TickCount64 - call.Time > UntracedMilliseconds;
-            }
+            haveEnded &= call.Sequence > begun || HasEnded(thread, call);
         }
 
         return haveEnded;
     }
+
+    // A call that sleeps interruptibly, such as a splice from an empty pipe, may never end.
+    private bool HasEnded(int thread, in Call call) =>
+        !ProcessFolder.IsActive(thread)
+        || (!stops.TryRequest(thread) && Environment.TickCount64 - call.Time > UntracedMilliseconds);
 
     // A call causes one IN_MODIFY (vfs_write in fs/read_write.c). Older kernels report each part of a copy.
     private static int CountEventsMax(SystemCall call) =>

@@ -29,10 +29,6 @@ internal sealed class SynchronousWrites(
         "A process of the application has opened a file for synchronous writes, and Graft can't add a seccomp filter "
         + "to it, usually because it has its own filter or has dropped its privileges. Graft checks every system call "
         + "of that process while the file is open, which is slow. Use --run-as, or make the application use fsync.";
-    private const string UntracedSends =
-        "The application has opened a file for synchronous writes, and Graft isn't tracing it. If it sends that "
-        + "descriptor over a Unix socket, the receiver's writes don't wait for replication. Allow ptrace for graft run "
-        + "and remove GRAFT_RUN_TRACE=off, or make the application use fsync.";
     private const string HiddenFlags =
         "An openat2 call failed with \"Function not implemented\", because Graft can't inspect the process, and so "
         + "can't read the call's flags. Most programs then use openat. Otherwise, run all processes as the same user "
@@ -47,7 +43,11 @@ internal sealed class SynchronousWrites(
 
     // Most applications never open a synchronous descriptor, and needn't pay for any check.
     private bool _hasOpened;
+    private bool _hasOpenedReplicated;
     private bool _hasWarned;
+
+    // Whether an unreplicated file's synchronous descriptor may be in a socket, with no receiver being stepped.
+    private bool _mayHaveSent;
 
     /// <summary>Records an open of any file. Returns true if the call has failed or will arrive again.</summary>
     internal bool TryHandleOpen(in Notification call)
@@ -62,6 +62,15 @@ internal sealed class SynchronousWrites(
         bool isSynchronous = (flags & Linux.Synchronous) != 0;
         _hasOpened |= isSynchronous;
         return isSynchronous && (stepper.Sends.TryInstall(listener, call) || TryStepUnfiltered(call));
+    }
+
+    /// <summary>Responds to a <c>sendmsg</c> or <c>sendmmsg</c>, which arrives only if no tracer is expected.</summary>
+    internal void Send(in Notification call)
+    {
+        if (!(_hasOpened && MaySendReplicated(call) && TryRefuseUnknown(call, Linux.Synchronous)))
+        {
+            listener.Continue(call.Id);
+        }
     }
 
     /// <summary>Refuses an <c>ioctl</c> that would make a replicated file or directory synchronous.</summary>
@@ -158,18 +167,20 @@ internal sealed class SynchronousWrites(
         byte[] prefix = [.. path, (byte)'/'];
         var tree = new ProcessTree();
         tree.Read();
-        foreach (int process in tree.Processes.Where(tree.IsDescendant))
-        {
-            if (
-                WriteStepper.ListUntracked(process).Exists(descriptor => IsIncoming(process, descriptor))
-                && TryRefuse(call, process, opener: null)
-            )
-            {
-                return true;
-            }
-        }
+        List<int> processes = [.. tree.Processes.Where(tree.IsDescendant)];
 
-        return false;
+        // The second search finds a descriptor that was received after the first.
+        return TryRefuseHolders(call)
+            || (
+                _mayHaveSent
+                && (processes.Exists(IsReceiving) ? TryRefuseUnknown(call, Linux.Synchronous) : TryRefuseHolders(call))
+            );
+
+        bool TryRefuseHolders(Notification held) =>
+            processes.Exists(process =>
+                stepper.ListUnwatched(process).Exists(descriptor => IsIncoming(process, descriptor))
+                && TryRefuse(held, process, opener: null)
+            );
 
         bool IsIncoming(int process, int descriptor) =>
             ProcessFolder.TryExamine(process, descriptor, out FileStatus open)
@@ -183,23 +194,48 @@ internal sealed class SynchronousWrites(
             );
     }
 
-    // Steps an opener that lacks the SendFilter. Returns true if its call will arrive again.
+    private static bool IsReceiving(int process) =>
+        ProcessFolder.ListNumbers(process, "/fd"u8).Exists(each => ProcessFolder.HasQueuedDescriptors(process, each));
+
+    private bool MaySendReplicated(in Notification call)
+    {
+        int thread = call.Process;
+        bool isHidden = ProcessFolder.IsHidden(thread);
+        List<int> sent = SentDescriptors.List(call).FindAll(each => WriteStepper.IsSynchronousFile(thread, each));
+        _mayHaveSent |= isHidden || sent.Count > 0;
+        return (isHidden && _hasOpenedReplicated)
+            || sent.Exists(each =>
+                ProcessFolder.TryExamine(thread, each, out FileStatus file)
+                && synced.MayBeReplicated(thread, each, file)
+            );
+    }
+
+    // Steps the opener of a replicated file if its sends aren't intercepted. Returns true if the call has failed or
+    // will arrive again.
     private bool TryStepUnfiltered(in Notification call)
     {
-        if (!_caller.TryRead(call.Process) || ProcessFolder.IsHidden(call.Process))
+        bool isReplicated =
+            _path.Resolve(call.Process, OpenArguments.Read(call)) switch
+            {
+                PathOutcome.Exists => _path.Status.Kind == FileKind.Regular,
+                var outcome => outcome == PathOutcome.Missing,
+            } && synced.MayBeReplicated(call.Process, _path.Real, _path.Status);
+        _hasOpenedReplicated |= isReplicated;
+        if (stepper.Sends.Covers(call.Process) || !_caller.TryRead(call.Process))
         {
+            return false;
+        }
+
+        if (!isReplicated)
+        {
+            _mayHaveSent = true;
             return false;
         }
 
         if (_caller.Tracer != stops.Tracer)
         {
-            report(UntracedSends);
-            return false;
-        }
-
-        if (stepper.Sends.Covers(call.Process))
-        {
-            return false;
+            Refuse(call);
+            return true;
         }
 
         // The pending stop could make the kernel discard the response, after the supervisor has created the file.

@@ -140,6 +140,12 @@ internal sealed class WriteTracker : IDisposable
             return true;
         }
 
+        if ((SystemCall)call.Number is SystemCall.SendMessage or SystemCall.SendMessages)
+        {
+            _synchronous.Send(call);
+            return true;
+        }
+
         if (_pause.IsPaused)
         {
             _held.Enqueue(call);
@@ -335,6 +341,12 @@ internal sealed class WriteTracker : IDisposable
             _files.Forget(from.Status.Identity);
         }
     }
+
+    /// <inheritdoc cref="RunningCalls.AwaitsRename"/>
+    internal bool AwaitsRename(int thread, CallerPath path) =>
+        _running.HasRenames
+        && !path.Real.IsEmpty
+        && _running.AwaitsRename(_mounts.FindReplicated(thread, path.Real, path.Status.Kind == FileKind.Directory));
 
     /// <inheritdoc cref="RunningCalls.BeginRename"/>
     internal void BeginRename(RunningRename rename) => _running.BeginRename(rename);

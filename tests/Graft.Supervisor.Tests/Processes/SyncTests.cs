@@ -107,8 +107,7 @@ public sealed class SyncTests : IDisposable
         using NodeDouble node = Start();
         node.IsRefusing = true;
 
-        // Only the tracer can detect a passed descriptor.
-        Assert.All(Replicated[..^1], line => Assert.Matches("^(EIO|ENOTSUP)$", node.Ask(line)));
+        Assert.All(Replicated, line => Assert.Matches("^(EIO|ENOTSUP)$", node.Ask(line)));
 
         node.WaitFor(() => node.Found.Any(static found => found.Text.Contains("O_SYNC", StringComparison.Ordinal)));
     }
@@ -131,7 +130,6 @@ public sealed class SyncTests : IDisposable
         node.HoldBarriers(false);
         node.WaitFor(() => node.Output == "ok\n");
         Assert.Equal("0123456789", string.Concat(File.ReadAllText(path).Order()));
-        Assert.Contains(node.Found, static found => found.Text.Contains("Unix socket", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -256,12 +254,21 @@ public sealed class SyncTests : IDisposable
         Assert.Equal("ok", outcome);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_process_without_a_synchronous_descriptor_sends_messages_without_waiting(bool isTracing)
+    [Fact]
+    public void Without_tracing_only_a_synchronous_descriptor_of_a_replicated_file_cannot_be_sent()
     {
-        _folder.IsTracing = isTracing;
+        const string Send = "a, b = socket.socketpair(); socket.send_fds(a, [b'x'], ";
+        _folder.IsTracing = false;
+        using NodeDouble node = Start();
+
+        Assert.Equal("ENOTSUP", node.Ask($"{Send}[new('data/a', O_DSYNC)])"));
+        Assert.Equal("ok", node.Ask($"{Send}[new('data/a'), new('other', O_DSYNC)])"));
+        Assert.Equal("ok", node.Ask("rename('other', 'data/b')"));
+    }
+
+    [Fact]
+    public void A_traced_process_without_a_synchronous_descriptor_sends_messages_without_waiting()
+    {
         using NodeDouble node = Start();
         node.Ask("new('data/a', O_DSYNC)");
 
@@ -273,19 +280,26 @@ public sealed class SyncTests : IDisposable
         Assert.Equal("ok", outcome);
     }
 
-    [Fact]
-    public void A_synchronous_write_waits_if_its_file_became_replicated_while_the_descriptor_was_in_a_socket()
+    [Theory]
+    [InlineData("pass", true)]
+    [InlineData("sandbox()", true)]
+    [InlineData("pass", false)]
+    public void A_synchronous_write_waits_if_its_file_became_replicated_while_the_descriptor_was_in_a_socket(
+        string setup,
+        bool isTracing
+    )
     {
+        _folder.IsTracing = isTracing;
         using NodeDouble node = Start();
         node.IsRefusing = true;
 
         string outcome = node.Ask(
-            "a, b = socket.socketpair(); f = Pool().submit(new, 'draft', O_DSYNC).result(); "
+            $"{setup}; a, b = socket.socketpair(); f = Pool().submit(new, 'draft', O_DSYNC).result(); "
                 + "socket.send_fds(a, [b'x'], [f]); close(f); rename('draft', 'data/a'); "
                 + "write(socket.recv_fds(b, 1, 1)[1][0], b'x')"
         );
 
-        Assert.Equal("EIO", outcome);
+        Assert.Equal(isTracing ? "EIO" : "ENOTSUP", outcome);
         node.WaitFor(() => node.Found.Any(static found => found.Text.Contains("O_SYNC", StringComparison.Ordinal)));
     }
 
@@ -381,6 +395,41 @@ public sealed class SyncTests : IDisposable
             node.Hints.Where(static hint => hint.Kind is HintKind.RenamingTo or HintKind.RenameFailed)
                 .Select(static hint => $"{hint.Kind} {hint.Path}")
         );
+    }
+
+    [Theory]
+    [InlineData("rename('data/p/a', 'data/c')", true)]
+    [InlineData("rename('data/p', 'data/c')", false)]
+    [InlineData("rmdir('data/p/a')", true)]
+    public void A_failed_rename_is_retracted_although_another_process_moves_the_directory(string move, bool isTracing)
+    {
+        _folder.IsTracing = isTracing;
+        using NodeDouble node = Start();
+
+        // The child spins after its rename, so nothing shows that the call has ended.
+        string outcome = node.Ask(
+            "makedirs('data/p/a'); m = mmap.mmap(-1, 2); spin = lambda i: all(iter(lambda: not m[i], False)); "
+                + "fork() or (libc.renameat2(-100, b'data/p/a', -100, b'data/b', 1 << 30), m.write(b'x'), spin(1), "
+                + $"_exit(0)); spin(0); {move}; m[1] = 1; wait(); fsync(open('data', O_RDONLY))"
+        );
+
+        Assert.Equal("ok", outcome);
+        Assert.Contains((HintKind.RenameFailed, "data/p/a"), node.Hints);
+    }
+
+    [Fact]
+    public void Unreplicated_synchronous_files_do_not_slow_down_a_sandboxed_process()
+    {
+        using NodeDouble node = Start();
+
+        string outcome = node.Ask(
+            "sandbox(); new('other', O_SYNC); new('data/a.log', O_SYNC); open('/dev/null', O_WRONLY | O_SYNC); "
+                + "[getppid() for _ in range(5000)]; fsync(open('data', O_RDONLY)); "
+                + "assert resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw < 2500"
+        );
+
+        Assert.Equal("ok", outcome);
+        Assert.DoesNotContain(node.Found, static found => found.Text.Contains("seccomp", StringComparison.Ordinal));
     }
 
     private NodeDouble Start()
