@@ -176,11 +176,21 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     }
 
     /// <summary>Empties the event queue, and returns whether <see cref="WorkAsync"/> is needed. Thread-safe.</summary>
+    /// <exception cref="IOException">The run must end.</exception>
     internal bool Poll()
     {
         if (CheckRoots() is not null)
         {
             return false;
+        }
+
+        // Dropping a hint instead could let a restoration bring back what the application has deleted.
+        if (_tracker.Removals.CallCount > _context.HintsMax)
+        {
+            throw new IOException(
+                $"More than {_context.HintsMax} deletions and renames are waiting for replication. "
+                    + (_problem ?? "Check the cluster with graft doctor.")
+            );
         }
 
         bool isDue = _tracker.Poll() || IsPostponed;

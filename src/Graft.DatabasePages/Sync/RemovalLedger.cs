@@ -44,6 +44,18 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         }
     }
 
+    /// <summary>The number of unpublished calls.</summary>
+    internal int CallCount
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _calls.Count;
+            }
+        }
+    }
+
     /// <summary>Records the application's hint, which can precede or follow the event.</summary>
     internal void Announce(TreePath path, FileHint hint)
     {

@@ -38,6 +38,9 @@ internal sealed class DirectoryRun : IDisposable
     /// <summary>Restores the trash after a wipe, or throws an <see cref="IOException"/>.</summary>
     internal required Func<Task> Restore { get; init; }
 
+    /// <summary>Called at each poll. Throws an <see cref="IOException"/> if the application must be stopped.</summary>
+    internal required Action Check { get; init; }
+
     /// <summary>
     /// Runs work that blocks on files, without ever continuing on the thread that completed an await.
     /// </summary>
@@ -179,6 +182,7 @@ internal sealed class DirectoryRun : IDisposable
         using var timer = new PeriodicTimer(PollInterval);
         while (await timer.WaitForNextTickAsync(_stopping.Token))
         {
+            Check();
             if (Sync.Poll())
             {
                 Wake();

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using Graft.DatabasePages;
 using Graft.Supervisor;
@@ -18,6 +19,9 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     private readonly Dictionary<TreePath, Root> _roots = [];
     private readonly SharedFileSystems? _shared;
     private readonly SynchronousFiles? _synchronous;
+
+    // The paths that were found to be synchronous, and whether each is a directory.
+    private readonly ConcurrentDictionary<TreePath, bool> _synchronousPaths = [];
 
     /// <summary>Opens and locks the directories, and creates missing ones.</summary>
     /// <param name="roots">The directories.</param>
@@ -63,8 +67,20 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     public string Describe(TreePath path) =>
         _roots[path.Root].Path + Encoding.UTF8.GetString(path.Bytes.Span[path.Root.Bytes.Length..]);
 
-    public LocalStatus Stat(TreePath path) =>
-        TryStat(path, out FileCalls.RawStatus status) ? status.ToLocal(_roots[path.Root].Device) : default;
+    public LocalStatus Stat(TreePath path)
+    {
+        LocalStatus status = TryStat(path, out FileCalls.RawStatus raw)
+            ? raw.ToLocal(_roots[path.Root].Device)
+            : default;
+
+        // A round examines the parent of each changed name, but doesn't list it.
+        if (status.Kind == LocalKind.Directory && !path.IsRoot && FindSynchronous(path) is not null)
+        {
+            _synchronousPaths[path] = true;
+        }
+
+        return status;
+    }
 
     public IReadOnlyList<byte[]>? List(TreePath directory)
     {
@@ -111,6 +127,7 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
 
         if (file is not null && _synchronous?.Check(opened.Number, () => Describe(path)) is { } problem)
         {
+            _synchronousPaths[path] = false;
             file.Dispose();
             throw new IOException(problem);
         }
@@ -268,6 +285,26 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         return null;
     }
 
+    /// <summary>Checks the roots, and the paths at which the kernel was found to sync every change.</summary>
+    /// <remarks>No reliable event reports a <c>chattr</c>, or a remount in another mount namespace.</remarks>
+    /// <param name="isExcluded">See <see cref="SyncContext.IsExcluded"/>.</param>
+    /// <exception cref="IOException">The application must not run, because its writes would seem durable.</exception>
+    internal void ThrowIfSynchronous(Func<TreePath, bool, bool> isExcluded)
+    {
+        IEnumerable<TreePath> found = _synchronousPaths
+            .Where(each => !isExcluded(each.Key, each.Value))
+            .Select(static each => each.Key);
+        foreach (TreePath path in _roots.Keys.Concat(found))
+        {
+            if (FindSynchronous(path) is { } problem)
+            {
+                throw new IOException(problem);
+            }
+
+            _synchronousPaths.TryRemove(path, out _);
+        }
+    }
+
     /// <summary>Describes the failure of the last system call.</summary>
     internal IOException Failure(string action, TreePath path)
     {
@@ -285,6 +322,20 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
 
     private string? CheckDirectory(int descriptor, Func<string> describe) =>
         _shared?.Check(descriptor, describe) ?? _synchronous?.Check(descriptor, describe);
+
+    private string? FindSynchronous(TreePath path)
+    {
+        try
+        {
+            using Descriptor opened = Open(path, FileCalls.ReadOnly | FileCalls.DoNotFollow | Linux.DoNotWait, "read");
+            return opened.IsValid ? _synchronous?.Check(opened.Number, () => Describe(path)) : null;
+        }
+        catch (IOException)
+        {
+            // The round reports an unreadable path, unless the path is excluded.
+            return null;
+        }
+    }
 
     private int OpenRoot(string path)
     {

@@ -299,6 +299,7 @@ internal sealed class ProgramDirectories : IDisposable
             {
                 await Restorations.RestoreAsync(_context, run, isWiped: false);
                 _local.Reopen();
+                _local.ThrowIfSynchronous(_context.IsExcluded);
                 _mirror.CompareAll(cancellation);
                 _mirrorFailure = "";
                 sync = new DirectorySync(_context, run);
@@ -308,6 +309,7 @@ internal sealed class ProgramDirectories : IDisposable
                 ? _run = new DirectoryRun(sync!, _logger, leading)
                 {
                     Restore = () => Restorations.RestoreAsync(_context, run, isWiped: true),
+                    Check = () => _local.ThrowIfSynchronous(_context.IsExcluded),
                 }
                 : throw new IOException(failure);
         }

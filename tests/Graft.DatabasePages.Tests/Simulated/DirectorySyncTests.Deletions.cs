@@ -402,6 +402,30 @@ public sealed partial class DirectorySyncTests
             Array.ForEach(paths, path => ledger.Announce(TreePath.Of(path), FileHint.Removing));
     }
 
+    [Fact]
+    public void The_run_fails_when_too_many_directory_hints_are_unpublished()
+    {
+        Announce(HintsMax);
+        _sync.Poll();
+
+        Announce(1);
+
+        Assert.Contains(
+            "deletions and renames",
+            Assert.Throws<IOException>(() => _sync.Poll()).Message,
+            StringComparison.Ordinal
+        );
+
+        void Announce(int count)
+        {
+            for (int i = 0; i < count; i++)
+            {
+                _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/lock"));
+                _sync.Add(FileHint.RemovingDirectory, Parent, TreePath.Of("r/lock"));
+            }
+        }
+    }
+
     private void RenameAsApplication(ModelInode inode, string name, ModelInode? parent = null)
     {
         parent ??= _files.Root;

@@ -8,6 +8,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
 {
     private const int Small = 16 << 10;
     private const int EntriesMax = 700;
+    private const int HintsMax = 2000;
 
     private readonly ModelClock _clock = new();
     private readonly FileManifest _manifest = new(new MemoryDisk());
@@ -33,6 +34,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         )
         {
             SmallFileBytes = Small,
+            HintsMax = HintsMax,
             HasOldMembers = () => _hasOldMembers,
             Limits = new TreeLimits { EntriesMax = EntriesMax },
         };

@@ -35,6 +35,8 @@ internal sealed class DirectoryMachine : IAsyncDisposable
     /// <summary>Completes when the run is ended because the directory was replaced.</summary>
     internal Task Foreign => _foreign.Task;
 
+    internal Action<string> OnFailure { get; init; } = static reason => Assert.Fail(reason);
+
     internal string this[string path] => Path.Join(Root.Path, path);
 
     public async ValueTask DisposeAsync()
@@ -49,7 +51,7 @@ internal sealed class DirectoryMachine : IAsyncDisposable
         Run = await _log.BeginRunAsync();
         await Directories.ImportAsync(Run, [Root], formerDatabases, CancellationToken.None);
         _run = await Directories.BeginRunAsync(Run, CancellationToken.None, CancellationToken.None);
-        _run.Start(_ => _foreign.TrySetResult(), static reason => Assert.Fail(reason));
+        _run.Start(_ => _foreign.TrySetResult(), OnFailure);
     }
 
     internal Task StopAsync() => Directories.EndRunAsync(mayFlush: true);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Graft.DatabasePages;
+using Graft.Swarm;
 using Graft.Testing;
 
 namespace Graft.Programs.Tests.Directories;
@@ -37,6 +38,32 @@ public sealed class SynchronousFilesTests : IDisposable
 
         Assert.True(TryRun(cleanup));
         Assert.Contains(advice, Assert.IsType<IOException>(failure).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("chattr +D .")]
+    [InlineData("chattr +D d && ln -s file d/link && rm d/link")]
+    [InlineData("chattr +S d/file && echo more >> d/file")]
+    public async Task A_run_ends_if_a_path_becomes_synchronous_and_none_begins_until_that_is_undone(string change)
+    {
+        Assert.SkipUnless(TryRun("chattr +S +D ."), "This file system doesn't support chattr.");
+        var failure = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using LocalPageLog log = await LocalPageLog.OpenAsync(TimeProvider.System);
+        await using var machine = new DirectoryMachine(log, "data/cache")
+        {
+            OnFailure = reason => failure.TrySetResult(reason),
+        };
+        machine.Write("d/file", "text");
+        Assert.True(TryRun($"cd '{machine.Root.Path}' && mkdir cache && chattr +D cache"));
+        await machine.StartAsync();
+
+        Assert.True(TryRun($"cd '{machine.Root.Path}' && {change}"));
+
+        Assert.Contains("chattr -R -S -D", await failure.Task, StringComparison.Ordinal);
+        await machine.StopAsync();
+        await Assert.ThrowsAsync<IOException>(() => machine.StartAsync());
+        Assert.True(TryRun($"cd '{machine.Root.Path}' && chattr -D . && chattr -R -S -D d"));
+        await machine.StartAsync();
     }
 
     private bool TryRun(string command)
