@@ -22,13 +22,14 @@ public sealed partial class SqliteStateMachine
     byte[]? IDiskStateMachine.CreateTrim(long bytes) => ChangeSpace?.TrimFor(bytes);
 
     /// <summary>
-    /// Lets this state machine send the commands that delete expired row changes and abandoned uploads.
+    /// Lets this state machine send the commands that delete expired row changes and abandoned uploads, and that
+    /// update the statistics.
     /// </summary>
     /// <returns>This state machine.</returns>
     internal SqliteStateMachine MaintainChangesIn(GraftGroup group)
     {
         _services.Changes.Maintenance.Attach(() => MaintainChangesAsync(group));
-        _services.AbandonedUploads.Attach(group, () => _services.Space is { IsUnderPressure: true });
+        _services.Upkeep.Attach(group, () => _services.Space is { IsUnderPressure: true });
         return this;
     }
 

@@ -112,6 +112,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     bool IExecutingStateMachine.IsBackground(ReadOnlyMemory<byte> command) =>
         SqlCommandCodec.PeekKind(command)
             is SqlCommandKind.ExpireChanges
+                or SqlCommandKind.Optimize
                 or SqlCommandKind.Webhooks
                 or SqlCommandKind.Agree
                 or SqlCommandKind.Offer

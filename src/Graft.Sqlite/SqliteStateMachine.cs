@@ -449,7 +449,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         _disposed = true;
         Abandon();
         _services.Changes.Maintenance.Dispose();
-        _services.AbandonedUploads.Dispose();
+        _services.Upkeep.Dispose();
         _services.Changes.Copies.Close();
         await EndTransactionsAsync();
         if (_reexecutor is not null)

@@ -73,6 +73,28 @@ public sealed class ReplicationTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "All")]
+    public async Task An_import_updates_the_statistics_of_a_new_cluster()
+    {
+        await using GraftServer server = await StartAsync(static options =>
+            options.Replication = ReplicationMode.Effects
+        );
+        string file = Path.GetTempFileName();
+        await File.WriteAllLinesAsync(
+            file,
+            ["a", .. Enumerable.Repeat("7", 1000)],
+            TestContext.Current.CancellationToken
+        );
+        await RunAsync(server, 0, "command", "CREATE TABLE imported(a); CREATE INDEX by_a ON imported(a)");
+
+        await RunAsync(server, 0, "import", file, "imported", "--format", "csv");
+
+        File.Delete(file);
+        TestTerminal shown = await RunAsync(server, 0, "query", "SELECT stat FROM sqlite_stat1");
+        Assert.Contains("1000 1000", shown.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_new_cluster_has_a_write_time_limit()
     {
         await using GraftServer server = await StartAsync(static options =>

@@ -66,6 +66,8 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
         {
             await FlushAsync(first, cancellation);
         }
+
+        await ImportStatistics.UpdateAsync(run, connection, Done, cancellation);
     }
 
     private async Task<SqlStatement?> FlushAsync(SqlStatement? first, CancellationToken cancellation)

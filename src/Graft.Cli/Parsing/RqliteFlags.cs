@@ -65,7 +65,7 @@ internal static class RqliteFlags
         ["fk"] = "--foreign-keys on, which is the default (rqlite's default is off)",
         ["db-max-ro-conns"] = "none on the command line; set SqliteOptions.ReadersMax in code",
         ["auto-vacuum-int"] = "graft command VACUUM, run by cron or a timer",
-        ["auto-optimize-int"] = "graft command ANALYZE, run by cron or a timer",
+        ["auto-optimize-int"] = "graft configuration set optimize-interval=24h, the default of new clusters",
         ["raft-log-level"] = "--log-level LEVEL",
         ["raft-non-voter"] = "--learner",
         ["raft-snap"] = Snapshots,

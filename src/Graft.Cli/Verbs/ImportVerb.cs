@@ -290,6 +290,7 @@ internal static class ImportVerb
             return false;
         }
 
+        await ImportStatistics.UpdateAsync(run, connection, total, cancellation);
         var keys = new Checks();
         if (unit.SkipsForeignKeys)
         {

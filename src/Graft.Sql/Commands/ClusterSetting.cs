@@ -30,6 +30,14 @@ public sealed class ClusterSetting
             whenOn: "an idle transaction loses the write lock once it has kept other writers waiting for this long",
             whenOff: "transactions take no write lock, and can conflict at commit"
         ),
+        new(
+            "optimize-interval",
+            since: (RuleSet: 6, Release: "0.5.0"),
+            initial: TimeSpan.FromDays(1),
+            max: TimeSpan.FromDays(30),
+            whenOn: "the leader updates the query planner's stale statistics this often, and after a load",
+            whenOff: "only ANALYZE updates the query planner's statistics"
+        ),
     ];
 
     private ClusterSetting(
@@ -56,6 +64,12 @@ public sealed class ClusterSetting
     /// all transactions are optimistic.
     /// </summary>
     public static ClusterSetting WriteLock { get; } = Find("write-lock")!;
+
+    /// <summary>
+    /// Gets the setting for how often the leader updates the query planner's stale statistics. At zero, only
+    /// <c>ANALYZE</c> updates them.
+    /// </summary>
+    public static ClusterSetting OptimizeInterval { get; } = Find("optimize-interval")!;
 
     /// <summary>Gets the name that <c>graft configuration set</c> accepts.</summary>
     public string Key { get; }

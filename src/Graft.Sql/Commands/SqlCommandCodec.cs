@@ -194,7 +194,7 @@ internal static class SqlCommandCodec
     internal static SqlCommandKind ReadKind(
         ReadOnlyMemory<byte> command,
         out ReadOnlyMemory<byte> body,
-        SqlCommandKind last = SqlCommandKind.Setting
+        SqlCommandKind last = SqlCommandKind.Optimize
     )
     {
         var reader = new SqlByteReader(command);
@@ -208,7 +208,7 @@ internal static class SqlCommandCodec
         }
 
         body = command[^reader.Remaining..];
-        if (kind == (byte)SqlCommandKind.Vacuum)
+        if (kind is (byte)SqlCommandKind.Vacuum or (byte)SqlCommandKind.Optimize)
         {
             reader.ExpectEnd();
         }

@@ -67,6 +67,9 @@ internal enum SqlCommandKind : byte
     /// <summary>Changes a <see cref="ClusterSetting"/>.</summary>
     Setting = 22,
 
+    /// <summary>Updates stale statistics, unless <see cref="ClusterSetting.OptimizeInterval"/> is off.</summary>
+    Optimize = 23,
+
     /// <summary>
     /// Wraps another command and identifies the client that sent it (<see cref="CommandSender"/>). This prefix is
     /// removed before the kind is read, so the value is outside the range of the other kinds.

@@ -310,6 +310,7 @@ public static class SqlWire
                 SqlCommandKind.ChangeRetention => body.IsEmpty
                     ? "turn row changes off"
                     : "set retention of row changes",
+                SqlCommandKind.Optimize => "update the query planner's statistics",
                 SqlCommandKind.ExpireChanges => "delete expired row changes",
                 SqlCommandKind.Webhooks => "change a webhook or record its progress",
                 SqlCommandKind.Setting

@@ -12,6 +12,7 @@ internal static class TransactionCodec
     private const int ForeignKeysOff = 1;
     private const int HasRecordedResults = 2;
     private const int IsCheap = 4;
+    private const int HasUuidSeed = 8;
 
     private const int LevelMax = 15;
 
@@ -41,11 +42,17 @@ internal static class TransactionCodec
                 (head.ForeignKeysOff ? ForeignKeysOff : 0)
                 | (hasRecordedResults ? HasRecordedResults : 0)
                 | (head.IsCheap ? IsCheap : 0)
+                | (head.Uuids?.Value is null ? 0 : HasUuidSeed)
             )
         );
         writer.WriteInt64(head.Time.ToUnixTimeMilliseconds());
         writer.WriteInt64(unchecked((long)head.Seed));
         writer.WriteNumber(WriteAllowance.Encode(Budget(head.StepBudget), head.TimeLimit) / SqlFormat.StepsPerUnit);
+        if (head.Uuids?.Value is { } uuidSeed)
+        {
+            BinaryPrimitives.WriteUInt128LittleEndian(writer.Take(UuidSeed.Bytes), uuidSeed);
+        }
+
         writer.WriteNumber(calls.Count);
         foreach (TransactionCall call in calls)
         {
@@ -82,21 +89,22 @@ internal static class TransactionCodec
     /// Whether calls may contain recorded function results (<c>SqlRules.TellsResults</c>).
     /// </param>
     /// <param name="allowsCheap">Whether the commit may be marked as cheap (<c>SqlRules.MarksCheapCommits</c>).</param>
+    /// <param name="allowsUuids">Whether the commit may have a seed for UUIDs (<c>SqlRules.HasUuids</c>).</param>
     /// <exception cref="SqlFormatException">The command or one of its calls is malformed.</exception>
     internal static TransactionCall[] Read(
         ReadOnlyMemory<byte> body,
         out TransactionHead head,
         bool allowsRecordedResults = true,
-        bool allowsCheap = true
+        bool allowsCheap = true,
+        bool allowsUuids = true
     )
     {
-        SqlByteReader reader = ReadHead(
-            body,
-            allowsRecordedResults,
-            allowsCheap,
-            out head,
-            out bool hasRecordedResults
-        );
+        int allowed =
+            ForeignKeysOff
+            | (allowsRecordedResults ? HasRecordedResults : 0)
+            | (allowsCheap ? IsCheap : 0)
+            | (allowsUuids ? HasUuidSeed : 0);
+        SqlByteReader reader = ReadHead(body, allowed, out head, out bool hasRecordedResults);
         var calls = new TransactionCall[reader.ReadCount("a count of calls", CallBytesMin)];
         for (int i = 0; i < calls.Length; i++)
         {
@@ -124,7 +132,7 @@ internal static class TransactionCodec
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
     internal static TransactionHead ReadHead(ReadOnlyMemory<byte> body)
     {
-        ReadHead(body, allowsRecordedResults: true, allowsCheap: true, out TransactionHead head, out _);
+        ReadHead(body, ForeignKeysOff | HasRecordedResults | IsCheap | HasUuidSeed, out TransactionHead head, out _);
         return head;
     }
 
@@ -154,8 +162,7 @@ internal static class TransactionCodec
 
     private static SqlByteReader ReadHead(
         ReadOnlyMemory<byte> body,
-        bool allowsRecordedResults,
-        bool allowsCheap,
+        int allowed,
         out TransactionHead head,
         out bool hasRecordedResults
     )
@@ -163,7 +170,6 @@ internal static class TransactionCodec
         var reader = new SqlByteReader(body);
         int flags = reader.ReadByte("the flags of a transaction");
         hasRecordedResults = (flags & HasRecordedResults) != 0;
-        int allowed = ForeignKeysOff | (allowsRecordedResults ? HasRecordedResults : 0) | (allowsCheap ? IsCheap : 0);
         if ((flags & ~allowed) != 0)
         {
             throw new SqlFormatException(DescribeInvalidFlags(flags));
@@ -180,7 +186,7 @@ internal static class TransactionCodec
         ulong seed = unchecked((ulong)reader.ReadInt64("the seed of a transaction"));
 
         // Requests for more time arrived in the same rule set as cheap commits.
-        long unitsMax = UnitsMax + (allowsCheap ? (long)WriteAllowance.TimeMax.TotalSeconds : 0);
+        long unitsMax = UnitsMax + ((allowed & IsCheap) != 0 ? (long)WriteAllowance.TimeMax.TotalSeconds : 0);
         long steps = reader.ReadNumber("a step budget", 1, unitsMax) * SqlFormat.StepsPerUnit;
         head = new TransactionHead(
             DateTimeOffset.FromUnixTimeMilliseconds(time),
@@ -191,6 +197,7 @@ internal static class TransactionCodec
         {
             IsCheap = (flags & IsCheap) != 0,
             TimeLimit = WriteAllowance.TimeOf(steps),
+            Uuids = (flags & HasUuidSeed) != 0 ? new UuidSeed(reader.ReadDigest("the seed of UUIDs")) : null,
         };
         return reader;
     }

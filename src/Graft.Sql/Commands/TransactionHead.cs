@@ -15,6 +15,9 @@ internal readonly record struct TransactionHead(DateTimeOffset Time, ulong Seed,
     /// <inheritdoc cref="SqlRequest.TimeLimit"/>
     internal TimeSpan TimeLimit { get; init; }
 
+    /// <summary>The seed of the transaction's UUIDs; null in a commit that has none.</summary>
+    internal UuidSeed? Uuids { get; init; }
+
     /// <summary>The user whose permissions apply at commit, or null for full access.</summary>
     internal string? User { get; init; }
 

@@ -22,6 +22,8 @@ internal static class EffectsOnlyCommands
                 return ChangeErrors.NeedsEffects;
             case SqlCommandKind.Setting:
                 return ClusterSetting.ReadCommand(body, rules.Number).Setting.Unsupported;
+            case SqlCommandKind.Optimize:
+                return ClusterSetting.OptimizeInterval.Unsupported;
             default:
                 return null;
         }

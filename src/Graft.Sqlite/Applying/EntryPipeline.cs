@@ -119,7 +119,13 @@ internal sealed class EntryPipeline : IDisposable
     /// <param name="at">The timestamp and seed.</param>
     /// <param name="skipped">Statements that rolled back the transaction in earlier attempts.</param>
     /// <param name="isReplay">Whether the entry commits an interactive transaction.</param>
-    internal void Begin(in AppliedAt at, IReadOnlyList<SkippedStatement> skipped, bool isReplay = false)
+    /// <param name="uuids">The seed of an interactive transaction's UUIDs.</param>
+    internal void Begin(
+        in AppliedAt at,
+        IReadOnlyList<SkippedStatement> skipped,
+        bool isReplay = false,
+        UuidSeed? uuids = null
+    )
     {
         _session.Vfs.SetTime(at.Time);
         Pragmas.Reset();
@@ -130,6 +136,7 @@ internal sealed class EntryPipeline : IDisposable
         _session.Entry.Begin();
         _session.ResetChanges();
         _session.Hooks.BeginEntry(at.Seed);
+        _session.Functions.Uuids?.BeginEntry(at.Time, uuids);
         Outcome.Begin();
         Progress.Begin(skipped);
         Stepper.Begin();

@@ -176,9 +176,9 @@ internal sealed class StatementCompiler(
         }
 
         _authorizer.Refusal ??= _gate.Refusal;
-        if (LacksVectorSearch(code))
+        if (WhyNeedsEffects(code) is { } reason)
         {
-            _authorizer.Refusal ??= VectorErrors.NeedsEffects;
+            _authorizer.Refusal ??= reason;
             return ResultCode.Authorization;
         }
 
@@ -195,14 +195,23 @@ internal sealed class StatementCompiler(
             out used
         );
 
-    // Whether a statement has just failed to compile because this connection lacks vector search. Released rule sets
-    // keep SQLite's error.
-    private bool LacksVectorSearch(int code) =>
-        code == ResultCode.Error
-        && session.Rules.AllowsEffects
-        && session.Functions.Vectors is null
-        && SqliteMessages.UnknownName(session.Connection.Message) is { } name
-        && (VectorSearch.IsFunction(name) || name.Equals(NearestTable.Name, StringComparison.OrdinalIgnoreCase));
+    // Explains a statement that has just failed to compile because statement replication lacks a function. Rule sets
+    // that precede the function keep SQLite's error.
+    private string? WhyNeedsEffects(int code)
+    {
+        if (code != ResultCode.Error || !session.Rules.AllowsEffects || session.ReplicatesEffects)
+        {
+            return null;
+        }
+
+        string message = session.Connection.Message;
+        string name = SqliteMessages.UnknownName(message) ?? "";
+        return VectorSearch.IsFunction(name) || name.Equals(NearestTable.Name, StringComparison.OrdinalIgnoreCase)
+                ? VectorErrors.NeedsEffects
+            : session.Rules.HasUuids && UuidFunctions.IsFunction(SqliteMessages.UnknownFunctionOf(message))
+                ? UuidFunctions.NeedsEffects
+            : null;
+    }
 
     private (int Code, string Reason)? WhyNotRun(
         SqliteStatement statement,

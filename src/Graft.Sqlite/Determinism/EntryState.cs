@@ -6,10 +6,12 @@ namespace Graft.Sqlite;
 /// <param name="LastRowId">The value of <c>last_insert_rowid()</c>.</param>
 /// <param name="SawLastRowId">Whether a row with rowid 2⁶³−1 was written.</param>
 /// <param name="SawAutomerge">Whether FTS4's automerge was enabled.</param>
+/// <param name="Uuids">The state of the UUID generator, if the connection has one.</param>
 internal readonly record struct EntryState(
     EntryRandom Random,
     int TotalChanges,
     long LastRowId,
     bool SawLastRowId,
-    bool SawAutomerge
+    bool SawAutomerge,
+    UuidGenerator? Uuids
 );

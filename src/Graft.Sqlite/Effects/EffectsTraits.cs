@@ -17,5 +17,8 @@ internal enum EffectsTraits : byte
     /// <summary>The offered engine can't use the database. The result contains the reason.</summary>
     RejectsEngine = 4,
 
-    All = ChangesSettings | ChangesSchema | RejectsEngine,
+    /// <summary>The command's <see cref="UuidSeed"/> follows the rowid records. Only an undo needs it.</summary>
+    HasUuidSeed = 8,
+
+    All = ChangesSettings | ChangesSchema | RejectsEngine | HasUuidSeed,
 }

@@ -35,6 +35,9 @@ internal readonly ref struct SqlEffects
     /// <summary>The final piece of a delta, or the last bytes of a replacement file, which may be none.</summary>
     internal ReadOnlySpan<byte> Pages { get; private init; }
 
+    /// <summary>The seed of the command's UUIDs; null if it generated none.</summary>
+    internal UInt128? Uuids { get; private init; }
+
     internal ReplacementCause Cause { get; private init; }
 
     /// <summary>The number of pages in a replacement file.</summary>
@@ -76,6 +79,7 @@ internal readonly ref struct SqlEffects
             Traits = traits,
             Pages = rest[rowIdBytes..],
         };
+        read = traits.HasFlag(EffectsTraits.HasUuidSeed) ? read.WithUuidSeed() : read;
         return change == PageChange.Replacement ? read.WithReplacement()
             : read.Pages.IsEmpty == (change == PageChange.None) ? read
             : throw Malformed($"{read.Pages.Length} bytes of pages follow a page change of kind {change}");
@@ -114,6 +118,15 @@ internal readonly ref struct SqlEffects
                 + "Upgrade this node to the release that the leader runs.",
             isUnknown: true
         );
+
+    private SqlEffects WithUuidSeed() =>
+        BinaryPrimitives.TryReadUInt128LittleEndian(Pages, out UInt128 seed)
+            ? this with
+            {
+                Uuids = seed,
+                Pages = Pages[UuidSeed.Bytes..],
+            }
+            : throw Malformed("the seed of the UUIDs is incomplete");
 
     private SqlEffects WithReplacement()
     {

@@ -131,10 +131,7 @@ internal sealed class EffectsReplica : IReplica
         _services.Queries.RecentResults.Record(applied.At.Index, applied.Result.ToArray());
         _services.Transactions.RecordClock();
         effects.ReportChanges(_stageChange);
-        if (SqlCommandCodec.PeekOwnKind(applied.Command) is SqlCommandKind.PartsBegin or SqlCommandKind.LoadBegin)
-        {
-            _services.AbandonedUploads.Wake();
-        }
+        _services.Upkeep.OnApplied(applied, changesPages: effects.Change != PageChange.None);
 
         // Creating a temporary object counts as a schema change, but effects without pages have no traits.
         if (effects.Change == PageChange.None || effects.Traits.HasFlag(EffectsTraits.ChangesSchema))
@@ -364,6 +361,9 @@ internal sealed class EffectsReplica : IReplica
         ClusterEngineConfig config = _services.EngineConfig;
         config.Current = engine;
         _services.Changes.Maintenance.SetOn(Settings?.Changes is not null);
+        _services.Upkeep.Statistics.SetInterval(
+            _services.ClusterSettings?[ClusterSetting.OptimizeInterval] ?? TimeSpan.Zero
+        );
         _canExecute = config.InForce is not { } agreed || agreed.Value == engine.Fingerprint.Value;
 
         // Until the cluster has agreed on rule set 5, this node may be rolled back to release 0.3.0.

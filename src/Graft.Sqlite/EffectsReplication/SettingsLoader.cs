@@ -141,7 +141,7 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
 
         // Read the agreement last: server startup completes as soon as the agreed engine is known.
         services.Accounts.Read(connection);
-        services.AbandonedUploads.WakeIfAny(connection);
+        services.Upkeep.Uploads.WakeIfAny(connection);
         Current = new DatabaseSettings(
             Setting(connection, WriterSession.TimeZoneSetting) is { } zone ? SqlTimeZone.Parse(zone) : null,
             Setting(connection, WriterSession.DropTableCascadeSetting) == "1",

@@ -169,6 +169,8 @@ internal static class RuleSets
     {
         Number = 6,
         HidesTablesFromEmptyCall = true,
+        HasUuids = true,
+        UpdatesStatistics = true,
         ReleasedAs = null,
     };
 

@@ -398,6 +398,12 @@ internal sealed record SqlRules
     /// <summary><see cref="HidesOwnTables"/> also applies to <c>pragma_table_list()</c> with parentheses.</summary>
     public bool HidesTablesFromEmptyCall { get; init; }
 
+    /// <summary>Under effects replication, writes can call the UUID functions, and the log records the seed.</summary>
+    public bool HasUuids { get; init; }
+
+    /// <summary>A command can update the query planner's statistics.</summary>
+    public bool UpdatesStatistics { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(
@@ -410,7 +416,8 @@ internal sealed record SqlRules
 
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>
-        HasClusterSettings ? SqlCommandKind.Setting
+        UpdatesStatistics ? SqlCommandKind.Optimize
+        : HasClusterSettings ? SqlCommandKind.Setting
         : AllowsEffects ? SqlCommandKind.Webhooks
         : DropsWithoutCascade ? SqlCommandKind.DropTableCascade
         : TakesTransactions ? SqlCommandKind.Transaction

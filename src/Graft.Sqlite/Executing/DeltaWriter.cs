@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Graft.Pages;
 
 namespace Graft.Sqlite;
@@ -30,12 +31,18 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
 
     /// <summary>Ends an execution. If the effects have parts, the layer is sealed after the last part.</summary>
     /// <exception cref="DeltaException">The delta doesn't reproduce the pages.</exception>
-    internal Execution Write(ExecutionId id, byte[] result, EffectsTraits traits)
+    internal Execution Write(ExecutionId id, byte[] result, EffectsTraits traits, UInt128? uuidSeed = null)
     {
         PageOverlay overlay = pages.Overlay;
         ReadOnlySpan<byte> rowIds = RowIds.Records;
         rowIds.CopyTo(_buffer.AsSpan(SqlEffects.HeaderBytes));
         int start = SqlEffects.HeaderBytes + rowIds.Length;
+        if (uuidSeed is { } seed)
+        {
+            BinaryPrimitives.WriteUInt128LittleEndian(_buffer.AsSpan(start), seed);
+            (start, traits) = (start + UuidSeed.Bytes, traits | EffectsTraits.HasUuidSeed);
+        }
+
         bool hasParts = !_encoder.TryEncode(overlay, _buffer.AsSpan(start), out int length);
         bool isEmpty = !hasParts && _encoder.IsEmpty;
         if (hasParts)
@@ -51,7 +58,7 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
         SqlEffects.WriteHeader(
             _buffer,
             isEmpty ? PageChange.None : PageChange.Delta,
-            isEmpty ? traits & EffectsTraits.RejectsEngine : traits,
+            isEmpty ? traits & (EffectsTraits.RejectsEngine | EffectsTraits.HasUuidSeed) : traits,
             rowIds.Length
         );
         byte[] effects = _buffer.AsSpan(0, isEmpty ? start : start + length).ToArray();

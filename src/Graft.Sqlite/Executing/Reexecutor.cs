@@ -48,8 +48,12 @@ internal sealed class Reexecutor(
             return true;
         }
 
-        // Neither settings nor the chunks of an uploaded database change a client's rows.
-        if (changesSettings || applied.Command.IsEmpty)
+        // Settings, statistics and the chunks of an uploaded database don't change a client's rows.
+        if (
+            changesSettings
+            || applied.Command.IsEmpty
+            || SqlCommandCodec.PeekKind(applied.Command) == SqlCommandKind.Optimize
+        )
         {
             await CloseAsync();
             Report(cause);
@@ -124,6 +128,7 @@ internal sealed class Reexecutor(
         try
         {
             OverlayExecutor executor = _executor ??= new(createHost(Lend), Lend, _lastExecuted, PartBytes);
+            executor.RecordedUuidSeed = SqlEffects.Read(applied.Effects.Span).Uuids;
             Execution execution = default;
             await executor.RunAsync(() =>
             {

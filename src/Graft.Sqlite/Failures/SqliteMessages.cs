@@ -25,6 +25,10 @@ internal static class SqliteMessages
     internal static string? UnknownName(string message) =>
         message.Split(": ", 2) is ["no such function" or "no such table", var name] ? name.Split('.')[^1] : null;
 
+    /// <summary>Returns the function that a statement or a column's default lacks; null for any other error.</summary>
+    internal static string? UnknownFunctionOf(string message) =>
+        message.Split(": ", 2) is ["no such function" or "unknown function", var name] ? name.TrimEnd('(', ')') : null;
+
     /// <summary>
     /// Removes a nondeterministic name from a <c>VACUUM</c> error. SQLite gives the new database a random name
     /// (sqlite3RunVacuum in vacuum.c), which qualifies the table name in the message.

@@ -151,6 +151,9 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     /// <summary>The connection's vector search, which is disposed with this object; null if there is none.</summary>
     internal VectorSearch? Vectors { get; set; }
 
+    /// <summary>The connection's UUID functions, which are disposed with this object; null if there are none.</summary>
+    internal UuidFunctions? Uuids { get; set; }
+
     /// <summary>Whether a write may call the system's math library, because only the leader executes it.</summary>
     internal bool AllowsMathInWrites { get; init; }
 
@@ -169,6 +172,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         _regexp?.Dispose();
         _collecting?.Dispose();
         Vectors?.Dispose();
+        Uuids?.Dispose();
         _original.Dispose();
         Recorded.Dispose();
         if (_self.IsAllocated)

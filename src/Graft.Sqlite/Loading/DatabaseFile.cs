@@ -123,6 +123,7 @@ public sealed class DatabaseFile : IDisposable
             connection.Execute("PRAGMA foreign_keys=OFF");
             connection.TimeZone = timeZone;
             using var vectors = new VectorSearch(connection);
+            using var uuids = new UuidFunctions(connection);
             var statements = new StatementReader(sql);
             for (ReadOnlySpan<byte> statement = statements.Next(); !statement.IsEmpty; statement = statements.Next())
             {

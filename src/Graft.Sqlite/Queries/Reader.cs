@@ -42,6 +42,7 @@ internal sealed class Reader : IDisposable
         {
             SchemaTable.Register(connection);
             ReaderConnection.Register(connection);
+            Functions.Uuids = new UuidFunctions(connection, time);
             Functions.Vectors = new VectorSearch(connection)
             {
                 WhyNotRead = table => Hooks.Authorizer.Rights?.WhyNotRead(table),

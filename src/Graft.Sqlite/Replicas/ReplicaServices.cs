@@ -56,7 +56,7 @@ internal sealed class ReplicaServices
             LockLimit = () => ClusterSettings?[ClusterSetting.WriteLock] ?? TimeSpan.Zero,
         };
         Changes = new ChangeService(Queries, Accounts, Time, Transactions.NewId);
-        AbandonedUploads = new AbandonedUploads(Queries, Time);
+        Upkeep = new DatabaseUpkeep(Queries, Time);
     }
 
     internal static InvalidOperationException NotOpen => new("The database isn't open.");
@@ -92,7 +92,7 @@ internal sealed class ReplicaServices
 
     internal ChangeService Changes { get; }
 
-    internal AbandonedUploads AbandonedUploads { get; }
+    internal DatabaseUpkeep Upkeep { get; }
 
     /// <summary>Reports a problem to the operator, from any thread. Null unless a node drives the machine.</summary>
     internal Action<string>? Alarm { get; set; }

@@ -101,14 +101,19 @@ public sealed record SqliteOptions
     /// <summary>The disk space that a query or a transaction may keep the page store from freeing.</summary>
     internal long RetainedBytesMax { get; init; } = 1 << 30;
 
-    /// <summary>The settings of a new database. A single thread can't enforce a time limit.</summary>
+    /// <summary>
+    /// The settings of a new database. A simulation's single thread can't enforce a time limit, and its checks expect
+    /// only the clients' writes.
+    /// </summary>
     internal ClusterSettings InitialSettings
     {
         get =>
             field
             ?? (
                 Inline
-                    ? ClusterSettings.Initial.With(ClusterSetting.WriteTimeLimit, TimeSpan.Zero)
+                    ? ClusterSettings
+                        .Initial.With(ClusterSetting.WriteTimeLimit, TimeSpan.Zero)
+                        .With(ClusterSetting.OptimizeInterval, TimeSpan.Zero)
                     : ClusterSettings.Initial
             );
         init;

@@ -65,6 +65,9 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// <summary>The replacement for <c>fts5_locale</c>, if there is one. It is disposed with this object.</summary>
     internal LocaleFunction? Locales { get; set; }
 
+    /// <summary>The UUID functions, whose generator is part of the <see cref="State"/>.</summary>
+    internal UuidFunctions? Uuids { get; set; }
+
     /// <summary>Notified of each inserted row; null on a connection that does not apply entries.</summary>
     internal IRowIdListener? OpenIds { get; set; }
 
@@ -186,12 +189,20 @@ internal sealed unsafe partial class WriterHooks : IDisposable
 
     /// <summary>Captures the state that the next statement would see.</summary>
     internal EntryState State() =>
-        new(_random, EntryChanges, _connection.Library.LastInsertRowId(_connection.Handle), SawLastRowId, SawAutomerge);
+        new(
+            _random,
+            EntryChanges,
+            _connection.Library.LastInsertRowId(_connection.Handle),
+            SawLastRowId,
+            SawAutomerge,
+            Uuids?.Generator
+        );
 
     /// <summary>Restores the state after a skipped statement, as if it had run.</summary>
     internal void RestoreState(in EntryState state)
     {
         _random = state.Random;
+        Uuids?.Generator = state.Uuids ?? Uuids.Generator;
         RestoreTotalChanges(state.TotalChanges);
         _connection.Library.SetLastInsertRowId(_connection.Handle, state.LastRowId);
         SawLastRowId |= state.SawLastRowId;

@@ -49,7 +49,10 @@ public sealed class CompleteRestoreTests : IDisposable
         Assert.Equal(["app"], machine.Accounts.Accounts.Keys);
         Assert.Equal(TimeSpan.FromHours(2), machine.TimeZone!.OffsetAt(DateTimeOffset.UnixEpoch));
         Assert.True(machine.DropTableCascade);
-        Assert.Equal("write-time-limit=0 write-lock=9000", machine.ClusterSettings!.ToText());
+        Assert.Equal(
+            "write-time-limit=0 write-lock=9000 optimize-interval=86400000",
+            machine.ClusterSettings!.ToText()
+        );
         Webhook webhook = Assert.Single(machine.Webhooks.Current);
         Assert.Equal((true, server.Node.Cluster.Value), (webhook.Progress.IsSuspended, webhook.Cluster));
         var resumed = new ChangeStreamOptions { From = webhook.Progress.Position };

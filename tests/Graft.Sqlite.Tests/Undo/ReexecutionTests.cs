@@ -28,6 +28,22 @@ public sealed class ReexecutionTests
     }
 
     [Fact]
+    public async Task Uuids_are_reproduced_also_after_an_update_of_the_statistics()
+    {
+        await using ObservedReplay replay = await StartAsync($"{Fill}; CREATE INDEX by_v ON t(v)");
+
+        byte[] optimize = [SqlFormat.Version, (byte)SqlCommandKind.Optimize];
+        await replay.ExecuteAsync(Encode("INSERT INTO t(v) VALUES (uuid4()), (uuid7())"), 5);
+        await replay.ExecuteAsync(ClusterSetting.OptimizeInterval.EncodeCommand(TimeSpan.FromDays(1)), 6);
+        await replay.ExecuteAsync(optimize, 7);
+        await replay.ExecuteAsync(Encode("SELECT uuid4()"), 8);
+
+        Assert.Null(_history.Unobserved);
+        Assert.True(_history.IsComplete);
+        Assert.Equal("'by_v'", await replay.Replay.RowsAsync("SELECT idx FROM sqlite_stat1"));
+    }
+
+    [Fact]
     public async Task Writes_in_parts_that_reuse_free_pages_are_reproduced()
     {
         await using ObservedReplay replay = await StartAsync(Fill);
