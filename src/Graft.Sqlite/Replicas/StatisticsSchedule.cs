@@ -2,7 +2,7 @@ namespace Graft.Sqlite;
 
 /// <summary>Decides when the leader proposes an update of one database's statistics. Thread-safe.</summary>
 /// <remarks>
-/// Every node follows the schedule, so a failover doesn't cancel an update. There is no timer between an update and the
+/// Every node follows the schedule, so a failover doesn't cancel an update. No timer runs between an update and the
 /// next write.
 /// </remarks>
 /// <param name="queries">Reads the database.</param>
