@@ -24,6 +24,8 @@ internal static class EffectsOnlyCommands
                 return ExtensionList.Unsupported;
             case SqlCommandKind.Setting:
                 return ClusterSetting.ReadCommand(body, rules.Number).Setting.Unsupported;
+            case SqlCommandKind.Optimize:
+                return ClusterSetting.OptimizeInterval.Unsupported;
             default:
                 return null;
         }

@@ -170,6 +170,8 @@ internal static class RuleSets
         Number = 6,
         HidesTablesFromEmptyCall = true,
         LoadsExtensions = true,
+        HasUuids = true,
+        UpdatesStatistics = true,
         ReleasedAs = null,
     };
 

@@ -401,6 +401,12 @@ internal sealed record SqlRules
     /// <summary>A database can enable extensions, and a missing module has its own error.</summary>
     public bool LoadsExtensions { get; init; }
 
+    /// <summary>Under effects replication, writes can call the UUID functions, and the log records the seed.</summary>
+    public bool HasUuids { get; init; }
+
+    /// <summary>A command can update the query planner's statistics.</summary>
+    public bool UpdatesStatistics { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(
@@ -413,7 +419,8 @@ internal sealed record SqlRules
 
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>
-        HasClusterSettings ? SqlCommandKind.Setting
+        UpdatesStatistics ? SqlCommandKind.Optimize
+        : HasClusterSettings ? SqlCommandKind.Setting
         : AllowsEffects ? SqlCommandKind.Webhooks
         : DropsWithoutCascade ? SqlCommandKind.DropTableCascade
         : TakesTransactions ? SqlCommandKind.Transaction

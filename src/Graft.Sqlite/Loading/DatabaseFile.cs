@@ -131,6 +131,7 @@ public sealed class DatabaseFile : IDisposable
             connection.TimeZone = timeZone;
             extensions?.AddTo(connection);
             using var vectors = new VectorSearch(connection);
+            using var uuids = new UuidFunctions(connection);
             var statements = new StatementReader(sql);
             for (ReadOnlySpan<byte> statement = statements.Next(); !statement.IsEmpty; statement = statements.Next())
             {
