@@ -165,6 +165,8 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
 
         if (_isServed && InlineWork.IsGathering)
         {
+            // Otherwise a write without a caller could be reused first, and its next caller would get this result.
+            Interlocked.Increment(ref _holders);
             _result = result;
             InlineWork.TryAdd(this);
         }
@@ -210,6 +212,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
         else
         {
             ResumeHere();
+            Release();
         }
     }
 
