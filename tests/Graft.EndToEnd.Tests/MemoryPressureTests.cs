@@ -30,9 +30,12 @@ public sealed class MemoryPressureTests : IAsyncDisposable
 
         // Behind a transaction, all requests keep their memory at the same time.
         Assert.Null(await TryExecuteAsync("BEGIN IMMEDIATE"));
-        string?[] failures = await Task.WhenAll(
+        Task<string?[]> burst = Task.WhenAll(
             Enumerable.Range(0, clients).Select(id => TryExecuteAsync($"INSERT INTO t VALUES ({id}, ?)", blob))
         );
+        Exception? lost = await Record.ExceptionAsync(() => burst);
+        Assert.True(lost is null, $"{lost}\n{Nodes.Said}");
+        string?[] failures = await burst;
 
         Assert.All(failures.OfType<string>(), static each =>
             Assert.DoesNotContain("OutOfMemory", each, StringComparison.Ordinal)

@@ -10,6 +10,10 @@ namespace Graft.Sqlite;
 /// <param name="time">The clock.</param>
 internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
 {
+    // After this many refusals in a row, the timeout isn't extended. The memory of the waiting requests may be the very
+    // reason for an overload, and a halted node executes nothing.
+    private const int RefusalsMax = 100;
+
     private static readonly TimeSpan Lifetime = TimeSpan.FromHours(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -44,6 +48,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
         long began = time.GetTimestamp();
         UnknownOutcomeException? unknown = null;
         RejectedException? last = null;
+        int refusals = 0;
         WriteOptions numbered = await NumberAsync(totalTimeout, cancellation);
         while (true)
         {
@@ -52,8 +57,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
                 left <= TimeSpan.Zero
                 && timeout <= TimeSpan.Zero
                 && unknown is not null
-                && totalTimeout < ExtendedTimeout
-                && MayStillRun()
+                && MayExtend(totalTimeout, refusals)
             )
             {
                 totalTimeout += DefaultTimeout;
@@ -77,7 +81,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
             }
             catch (UnknownOutcomeException lost) when (!lost.IsAnswerLost && !lost.IsForgotten)
             {
-                unknown = lost;
+                (unknown, refusals) = (lost, 0);
             }
             catch (Exception expired) when (IsExpired(expired))
             {
@@ -98,6 +102,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
                 // A transient rejection, such as a leader change, reveals nothing about the outcome of the previous
                 // attempt.
                 last = transient;
+                refusals += transient.Reason is RejectReason.Overloaded or RejectReason.ApplyHalted ? 1 : 0;
             }
             catch (RejectedException) when (unknown is not null)
             {
@@ -127,6 +132,9 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
             }
         }
     }
+
+    private bool MayExtend(TimeSpan total, int refusals) =>
+        total < ExtendedTimeout && refusals < RefusalsMax && MayStillRun();
 
     private static bool IsExpired(Exception failure) =>
         failure is SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired };

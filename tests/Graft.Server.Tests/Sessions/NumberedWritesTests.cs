@@ -52,6 +52,33 @@ public sealed class NumberedWritesTests
         Assert.Equal(succeeds, failure is null);
     }
 
+    [Theory]
+    [InlineData(RejectReason.Overloaded)]
+    [InlineData(RejectReason.ApplyHalted)]
+    public async Task The_timeout_is_not_extended_while_every_retry_is_refused(RejectReason reason)
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+            options.DefaultTimeout = HangLimit.Duration
+        );
+        var time = new SteppedTime();
+        var writes = new NumberedWrites(server.Server.Database.Group, time) { MayStillRun = static () => true };
+        int attempts = 0;
+
+        await Assert.ThrowsAsync<UnknownOutcomeException>(async () =>
+            await writes.SendAsync(AttemptAsync, TimeSpan.Zero, TestContext.Current.CancellationToken)
+        );
+
+        Assert.Equal(20, time.Seconds);
+
+        ValueTask<int> AttemptAsync(WriteOptions _)
+        {
+            time.Seconds = 10 + (attempts / 20);
+            return ValueTask.FromException<int>(
+                attempts++ == 0 ? new UnknownOutcomeException("slow", default) : new RejectedException(reason, "no")
+            );
+        }
+    }
+
     private sealed class SteppedTime : TimeProvider
     {
         public override long TimestampFrequency => 1;
@@ -59,5 +86,14 @@ public sealed class NumberedWritesTests
         internal long Seconds { get; set; }
 
         public override long GetTimestamp() => Seconds;
+
+        // Skips the pauses between attempts. No other timer fires.
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(
+                callback,
+                state,
+                dueTime.TotalSeconds is > 0 and < 1 ? TimeSpan.Zero : Timeout.InfiniteTimeSpan,
+                period
+            );
     }
 }
