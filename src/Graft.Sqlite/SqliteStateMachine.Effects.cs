@@ -113,14 +113,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     bool IExecutingStateMachine.NeedsIndex(ReadOnlyMemory<byte> command) => SqlExecutors.NeedsIndex(command);
 
-    bool IExecutingStateMachine.IsBackground(ReadOnlyMemory<byte> command) =>
-        SqlCommandCodec.PeekKind(command)
-            is SqlCommandKind.ExpireChanges
-                or SqlCommandKind.Optimize
-                or SqlCommandKind.Webhooks
-                or SqlCommandKind.Agree
-                or SqlCommandKind.Offer
-                or SqlCommandKind.Renew;
+    bool IExecutingStateMachine.IsBackground(ReadOnlyMemory<byte> command) => LockUses.IsBackground(command);
 
     string? IExecutingStateMachine.BlockingWork => Activity.FindBlockingWork();
 

@@ -68,6 +68,43 @@ public sealed class OptimizeTests
             }
         );
 
+    [Fact]
+    public void A_drained_table_keeps_its_statistics() =>
+        Play(
+            static async (world, at) =>
+            {
+                await WriteAsync(at("a"), Create + Fill("i, 1", 100) + "ANALYZE s; DELETE FROM s WHERE a>1");
+
+                await at("a").SetClusterSettingAsync(ClusterSetting.OptimizeInterval, Interval);
+                await world.World.DelayAsync(Interval);
+
+                Assert.Equal("'100 1'", await QueryAsync(at("c"), "SELECT stat FROM sqlite_stat1 WHERE idx='by_a'"));
+            }
+        );
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_open_transaction_survives_an_update_and_keeps_its_lock(bool takesLock) =>
+        Play(
+            async (world, at) =>
+            {
+                await WriteAsync(at("a"), Create + Fill("i, 1", 100));
+                await at("a").SetClusterSettingAsync(ClusterSetting.OptimizeInterval, Interval);
+                SqlTransaction open = await at("a").BeginAsync(Locking with { TakesWriteLock = takesLock });
+                await RunAsync(open, Add);
+
+                await world.World.DelayAsync(3 * Limit);
+
+                Assert.Equal(takesLock ? "0" : "1", await QueryAsync(at("c"), HasStatistics));
+                Assert.False(StatusOf(at("a")).Holder is { HasWaiters: true });
+                await open.CommitAsync();
+                await world.World.DelayAsync(2 * Interval);
+                Assert.Equal("1", await QueryAsync(at("c"), Read));
+                Assert.Equal("'s'", await QueryAsync(at("c"), Analyzed));
+            }
+        );
+
     private static string Fill(string values, int rows) =>
         $"INSERT INTO s WITH n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE i<{rows}) SELECT {values} FROM n;";
 

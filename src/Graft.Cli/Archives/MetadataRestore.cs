@@ -227,10 +227,21 @@ internal sealed class MetadataRestore
                 extensions.EncodeCommand()
             );
         }
+    }
 
-        if (archived.Settings is not { } values)
+    private static IEnumerable<ArchivedSetting> ListDurations(ClusterMetadata archived, RestoreTarget target)
+    {
+        // A cluster without optimize-interval never updated its statistics, and its query plans must not change.
+        ClusterSettings values = archived.Settings ?? ClusterSettings.Parse(null);
+        ClusterSettings? own = ClusterSettingCalls.Of(target.Leader);
+        bool runsProgram = target.HasTables is null;
+        if (
+            !runsProgram
+            && own?.Has(ClusterSetting.OptimizeInterval) == true
+            && !values.Has(ClusterSetting.OptimizeInterval)
+        )
         {
-            yield break;
+            values = values.With(ClusterSetting.OptimizeInterval, TimeSpan.Zero);
         }
 
         foreach (ClusterSetting setting in values.Present)
@@ -238,9 +249,7 @@ internal sealed class MetadataRestore
             yield return new(
                 setting.Key,
                 ClusterSetting.Format(values[setting]),
-                ClusterSettingCalls.Of(leader) is { } own && own.Has(setting)
-                    ? ClusterSetting.Format(own[setting])
-                    : null,
+                own?.Has(setting) == true ? ClusterSetting.Format(own[setting]) : null,
                 ClusterSetting.Format(setting.Initial),
                 setting.EncodeCommand(values[setting])
             )
@@ -254,7 +263,9 @@ internal sealed class MetadataRestore
     {
         List<string> restored = [];
         List<string> omitted = [];
-        foreach (ArchivedSetting setting in ListSettings(archived, target.Leader))
+        foreach (
+            ArchivedSetting setting in ListSettings(archived, target.Leader).Concat(ListDurations(archived, target))
+        )
         {
             string text = $"{setting.Key}={setting.Value}";
             if (setting.Value == (setting.Current ?? setting.IfUnsupported))

@@ -3,6 +3,28 @@ namespace Graft.Sqlite;
 /// <summary>Classifies SQL commands for the write lock. A transaction's token is its seed.</summary>
 internal static class LockUses
 {
+    /// <inheritdoc cref="IExecutingStateMachine.IsBackground"/>
+    internal static bool IsBackground(ReadOnlyMemory<byte> command)
+    {
+        try
+        {
+            SqlCommandKind kind = SqlCommandCodec.ReadKind(CommandSender.Strip(command), out ReadOnlyMemory<byte> body);
+            return kind == SqlCommandKind.Part
+                ? CommandParts.IsDiscard(body)
+                : kind
+                    is SqlCommandKind.ExpireChanges
+                        or SqlCommandKind.Optimize
+                        or SqlCommandKind.Webhooks
+                        or SqlCommandKind.Agree
+                        or SqlCommandKind.Offer
+                        or SqlCommandKind.Renew;
+        }
+        catch (SqlFormatException)
+        {
+            return false;
+        }
+    }
+
     /// <inheritdoc cref="ILockingStateMachine.LockUseOf"/>
     internal static LockUse Of(ReadOnlyMemory<byte> command)
     {

@@ -11,7 +11,7 @@ internal static class PlannerStatistics
     // The statistics of a nearly empty table favor full scans, which become slow as the table grows.
     private const int RowsMin = 50;
 
-    /// <summary>Lists the tables that have statistics, or an index and enough rows to need them.</summary>
+    /// <summary>Lists the tables that have enough rows, and either statistics or an index.</summary>
     internal static IEnumerable<string> ListCandidates(SqliteConnection connection)
     {
         var analyzed = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
@@ -23,7 +23,9 @@ internal static class PlannerStatistics
         return TableShape
             .Column(connection, "SELECT name FROM main.sqlite_master WHERE type='table' AND rootpage>0")
             .Where(table =>
-                !OwnNames.IsOurs(table) && (analyzed.Contains(table) || NeedsStatistics(connection, table))
+                !OwnNames.IsOurs(table)
+                && (analyzed.Contains(table) || HasIndex(connection, table))
+                && HasEnoughRows(connection, table)
             );
     }
 
@@ -67,9 +69,11 @@ internal static class PlannerStatistics
         session.ReloadStatistics();
     }
 
-    private static bool NeedsStatistics(SqliteConnection connection, string table) =>
-        TryStep(connection, $"PRAGMA main.index_list({TableShape.Quoted(table)})")
-        && TryStep(connection, $"SELECT 1 FROM main.{TableShape.Quoted(table)} LIMIT 1 OFFSET {RowsMin - 1}");
+    private static bool HasIndex(SqliteConnection connection, string table) =>
+        TryStep(connection, $"PRAGMA main.index_list({TableShape.Quoted(table)})");
+
+    private static bool HasEnoughRows(SqliteConnection connection, string table) =>
+        TryStep(connection, $"SELECT 1 FROM main.{TableShape.Quoted(table)} LIMIT 1 OFFSET {RowsMin - 1}");
 
     // Returns whether there is a row. A table that can't be used must not keep the others from being analyzed.
     private static bool TryStep(SqliteConnection connection, string sql)

@@ -75,6 +75,20 @@ internal sealed class WriteQueue(InFlightNumbers numbers)
         return false;
     }
 
+    /// <summary>Returns whether any waiting write is something other than a background command.</summary>
+    internal bool HasWaitingClient(IExecutingStateMachine machine)
+    {
+        foreach (QueuedWrite queued in _waiting)
+        {
+            if (queued.Write.Form != WriteForm.Command || !machine.IsBackground(queued.Write.Command))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>Makes the first waiting write the last dispatched write.</summary>
     internal void Dispatch()
     {

@@ -258,13 +258,28 @@ public sealed class CompleteRestoreTests : IDisposable
     {
         await using GraftServer server = await StartAsync("new", archive: null);
         await RunAsync(server, "configuration", "set", "write-lock=9s");
-        var archived = new ClusterMetadata(AccountList.Empty);
+        var archived = new ClusterMetadata(AccountList.Empty) { Settings = ClusterSettings.Initial };
 
         Failure unchanged = await FailLoadAsync(server, archived);
         Failure changed = await FailLoadAsync(server, archived with { DropTableCascade = true });
 
         Assert.Equal((Outcome.NotApplied, Outcome.None), (unchanged.Outcome, changed.Outcome));
         Assert.Equal("already applied: drop-table-cascade=on", changed.Facts[^1]);
+    }
+
+    [Theory]
+    [Trait("Tier", "All")]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_archive_of_an_earlier_release_turns_statistics_off_before_the_load(bool hasSettings)
+    {
+        await using GraftServer server = await StartAsync("new", archive: null);
+        await RunAsync(server, "configuration", "set", "write-lock=9s");
+        ClusterSettings? settings = hasSettings ? ClusterSettings.Initial.ForRuleSet(5) : null;
+
+        Failure failure = await FailLoadAsync(server, new ClusterMetadata(AccountList.Empty) { Settings = settings });
+
+        Assert.Equal("already applied: optimize-interval=0s", failure.Facts[^1]);
     }
 
     [Fact]

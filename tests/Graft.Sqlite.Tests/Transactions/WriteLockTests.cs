@@ -100,6 +100,33 @@ public sealed class WriteLockTests
             }
         );
 
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void A_background_command_times_out_instead_of_taking_the_lock(string node) =>
+        Play(
+            async (world, at) =>
+            {
+                SqlTransaction holder = await at("a").BeginAsync(Locking);
+                byte[] command = [SqlFormat.Version, (byte)SqlCommandKind.ExpireChanges];
+                var options = new WriteOptions { Timeout = 1.5 * Limit };
+
+                await Assert.ThrowsAnyAsync<GraftException>(() => at(node).Group.WriteAsync(command, options).AsTask());
+                await world.World.DelayAsync(1.5 * Limit);
+
+                Assert.Equal(0, StatusOf(at("a")).Yields);
+                await IncrementAsync(holder);
+            }
+        );
+
+    [Fact]
+    public void Discarding_an_upload_is_background_work_but_sending_one_is_not()
+    {
+        Assert.True(LockUses.IsBackground(CommandParts.EncodeDiscard(new(7))));
+        Assert.False(LockUses.IsBackground(CommandParts.EncodePart(new(7), 0, [1])));
+        Assert.False(LockUses.IsBackground(CommandParts.EncodeDiscard(new(7)).AsMemory(0, 2)));
+    }
+
     [Fact]
     public void Grants_are_in_order_and_a_write_waits_for_one_holder() =>
         Play(
