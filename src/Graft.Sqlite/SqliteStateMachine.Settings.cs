@@ -117,6 +117,10 @@ public sealed partial class SqliteStateMachine
     internal ExtensionList? EnabledExtensions =>
         _replica is EffectsReplica && EngineConfig.Current.Rules.LoadsExtensions ? Extensions.Enabled : null;
 
+    /// <summary>Whether this node has the function, collation or module, built in or in an enabled extension.</summary>
+    internal bool Meets(SchemaNeed need) =>
+        BuiltInNames.Of(EngineConfig.Current.Library).Has(need) || need.IsMetBy(Extensions);
+
     /// <summary>The webhooks, as of this node's applied log.</summary>
     internal WebhookStore Webhooks => _services.Webhooks;
 

@@ -15,6 +15,7 @@ public sealed class FirstVisitTests(Browser browser)
 
         await visit.GoAsync("#/settings", "Settings");
         await Assertions.Expect(visit.Page.GetByLabel("Cluster settings")).ToContainTextAsync("write-time-limit");
+        await Assertions.Expect(visit.Page.GetByLabel("Cluster settings")).ToContainTextAsync("extensions");
 
         await visit.GoAsync("#/schema/t", "t");
         await Assertions.Expect(visit.Page.GetByText("apricot").First).ToBeVisibleAsync();

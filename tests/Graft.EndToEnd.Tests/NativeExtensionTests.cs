@@ -23,6 +23,7 @@ public sealed class NativeExtensionTests : IAsyncDisposable
         BEGIN;
         DELETE FROM v WHERE rowid <= 17;
         INSERT INTO v(e, label, note) VALUES ('[20.5,3]', 'new', 'y');
+        INSERT INTO t VALUES (1000 * last_insert_rowid(), 0);
         UPDATE v SET e = '[19,3.5]' WHERE rowid = 40;
         SAVEPOINT s;
         DELETE FROM v WHERE rowid = 18;
@@ -107,6 +108,7 @@ public sealed class NativeExtensionTests : IAsyncDisposable
         await PlainAsync("plain.db", Transactions);
         await CompareAsync(1);
         await CheckBareNodeAsync();
+        await CheckUndoAsync();
 
         await _nodes[0].KillAsync();
         await GraftAsync(1, "command", "VACUUM");
@@ -121,7 +123,10 @@ public sealed class NativeExtensionTests : IAsyncDisposable
         Assert.Equal(await PlainAsync("plain.db", Search), await PlainAsync("archived.db", Search));
         _nodes.Environment = [];
         await _nodes.StartAsync("127.0.0.1:0", "n4", ["--bootstrap", .. Flags]);
-        await GraftAsync(3, "restore", "archive");
+        GraftCommand plan = await GraftAsync(3, "restore", "archive", "--dry-run");
+        Assert.Contains("t needs the function ulid, which can't be checked", plan.Error, StringComparison.Ordinal);
+        AssertWarns(await GraftAsync(3, ["restore", "archive", "--dry-run", .. Flags]));
+        AssertWarns(await GraftAsync(3, "restore", "archive"));
         await CompareAsync(3);
 
         await ExecuteAsync(3, "DROP TABLE v; DROP TABLE secret; DROP TABLE wide; DROP TABLE t");
@@ -169,6 +174,14 @@ public sealed class NativeExtensionTests : IAsyncDisposable
             _nodes.Bound
         );
         Assert.False(ready.IsSuccessStatusCode);
+        AssertWarns(await GraftAsync(2, "restore", "plain.db", "--dry-run"));
+    }
+
+    private async Task CheckUndoAsync()
+    {
+        string entry = $"{await IndexAsync("DELETE FROM t WHERE n = 14")}";
+        await _nodes.UntilAsync(0, ["archive", "undo", "archive", entry, "--yes", "-c", _nodes.Addresses[0], .. Flags]);
+        await CompareAsync(1);
     }
 
     private async Task CheckPermissionsAsync()
@@ -179,6 +192,11 @@ public sealed class NativeExtensionTests : IAsyncDisposable
             StringComparison.Ordinal
         );
         Assert.Contains("be renamed", await ExecuteAsync(3, "ALTER TABLE v RENAME TO w"), StringComparison.Ordinal);
+        Assert.Contains(
+            "reserves the name o_auxiliary",
+            await ExecuteAsync(3, "CREATE TABLE o_auxiliary(a); CREATE VIRTUAL TABLE o USING vec0(e float[2])"),
+            StringComparison.Ordinal
+        );
 
         await _nodes[3].KillAsync();
         await _nodes.StartAsync(
@@ -200,11 +218,9 @@ public sealed class NativeExtensionTests : IAsyncDisposable
         }
     }
 
-    private async Task<ulong> IndexAsync()
+    private async Task<ulong> IndexAsync(string sql = "PRAGMA user_version=1")
     {
-        using JsonDocument written = JsonDocument.Parse(
-            (await GraftAsync(1, "command", "PRAGMA user_version=1", "--json")).Out
-        );
+        using JsonDocument written = JsonDocument.Parse((await GraftAsync(1, "command", sql, "--json")).Out);
         return written.RootElement.GetProperty("index").GetUInt64();
     }
 

@@ -1,3 +1,4 @@
+using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Design.Internal;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -13,6 +14,32 @@ public sealed class DesignTests(SharedServer server)
 {
     private static DesignTimeServicesBuilder Builder =>
         new(typeof(DesignTests).Assembly, typeof(DesignTests).Assembly, new OperationReporter(null), []);
+
+    [Fact]
+    public void Scaffolding_needs_no_extension_and_omits_the_tables_of_sqlite_vec()
+    {
+        using var source = new SqliteConnection("Data Source=:memory:");
+        source.Open();
+        source.CreateFunction("twice", static (long n) => 2 * n, isDeterministic: true);
+        source.CreateFunction("half", static (long n) => n / 2, isDeterministic: true);
+        using SqliteCommand create = source.CreateCommand();
+        create.CommandText = """
+            CREATE TABLE v_notes(n INTEGER CHECK (twice(n) > 0)); CREATE TABLE v_rowids(id);
+            CREATE TABLE v_vector_chunks00(vectors); CREATE VIEW near AS SELECT * FROM v;
+            CREATE VIEW halves AS SELECT half(n) AS n FROM v_notes; PRAGMA writable_schema=ON;
+            INSERT INTO sqlite_master VALUES ('table', 'v', 'v', 0, 'CREATE VIRTUAL TABLE v USING vec0(e float[2])');
+            """;
+        create.ExecuteNonQuery();
+        using ServiceProvider services = (ServiceProvider)Builder.Build("Graft.EntityFrameworkCore");
+        using IServiceScope scope = services.CreateScope();
+
+        IEnumerable<string> tables = scope
+            .ServiceProvider.GetRequiredService<IDatabaseModelFactory>()
+            .Create(source, new DatabaseModelFactoryOptions())
+            .Tables.Select(static table => table.Name);
+
+        Assert.Equal(["v_notes", "halves"], tables, StringComparer.Ordinal);
+    }
 
     [Fact]
     [Trait("Tier", "All")]

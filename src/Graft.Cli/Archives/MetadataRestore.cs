@@ -26,8 +26,8 @@ internal sealed class MetadataRestore
 
     internal RestoreReport Report { get; } = new();
 
-    /// <summary>Whether the restore enables the archived extensions before it loads the data.</summary>
-    internal bool EnablesExtensions { get; private set; }
+    /// <summary>The extensions that the restore enables before it loads the data; null if it enables none.</summary>
+    internal ExtensionList? Extensions { get; private set; }
 
     /// <summary>The plan for a backup file or directory.</summary>
     internal static MetadataRestore OfBackup() => Nothing("a backup has none");
@@ -276,7 +276,7 @@ internal sealed class MetadataRestore
             {
                 restored.Add(text);
                 _settings.Add((text, setting.Command));
-                EnablesExtensions |= setting.Key == ExtensionList.Key;
+                Extensions ??= setting.Key == ExtensionList.Key ? archived.Extensions : null;
             }
             else
             {

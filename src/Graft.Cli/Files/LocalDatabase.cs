@@ -162,14 +162,30 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
         Connection connection,
         bool asksCluster,
         CancellationToken cancellation
-    )
+    ) => Warn(run, await ClusterExtensions.FindUnmetAsync(run, connection, asksCluster ? Needs : [], cancellation), []);
+
+    /// <summary>Like <see cref="WarnAsync"/>, for extensions that the cluster hasn't enabled yet.</summary>
+    internal LocalDatabase Warn(Invocation run, ExtensionSet planned, bool isDryRun)
     {
-        SchemaNeed[] unmet = await ClusterExtensions.FindUnmetAsync(
-            run,
-            connection,
-            asksCluster ? Needs : [],
-            cancellation
+        SchemaNeed[] others = [.. Needs.Where(need => !need.IsMetBy(planned))];
+        if (planned.Problem is null)
+        {
+            return Warn(run, others, []);
+        }
+
+        // After a real load, the cluster reports which of these are missing.
+        string flags = string.Join(
+            ' ',
+            planned.Enabled.MissingFrom(planned.Available).Select(static each => $"--extension {each}=FILE")
         );
+        IEnumerable<string> unknown = others.Select(need =>
+            $"the {need.Type} {need.Owner} needs the {need.Kind} {need.Name}, which can't be checked without {flags}"
+        );
+        return Warn(run, [], isDryRun ? unknown : []);
+    }
+
+    private LocalDatabase Warn(Invocation run, SchemaNeed[] unmet, IEnumerable<string> unknown)
+    {
         string? refusal = unmet.Length == Needs.Count ? Refusal : null;
         if (refusal is not null || Array.Exists(unmet, static need => need.PreventsLoad))
         {
@@ -181,7 +197,7 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
             run.Inform("this command hasn't loaded the file's extensions, so the cluster completes the check");
         }
 
-        string[] warnings = [.. unmet.Select(static need => need.Warning), .. Warnings];
+        string[] warnings = [.. unmet.Select(static need => need.Warning), .. unknown, .. Warnings];
         Array.ForEach(warnings, line => run.Warn($"warning: {line}"));
         return this with { Warnings = warnings };
     }

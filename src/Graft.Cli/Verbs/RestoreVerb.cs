@@ -125,6 +125,7 @@ internal static class RestoreVerb
             }
 
             var metadata = MetadataRestore.OfBackup();
+            ExtensionSet? planned = null;
             if (source is null)
             {
                 bool hasTables = isUnreadable || tables.Count > 0;
@@ -138,7 +139,8 @@ internal static class RestoreVerb
                 target = target with { ForeignKeys = isUnreadable ? null : enforcesKeys };
                 string file = scratch.PathOf("archived.db");
                 (_, metadata) = await archive.ReadAsync(run, given, file, selection: null, target, cancellation);
-                source = Read(file, scratch, run, SqlTimeZone.Utc, out _, extensions: ExtensionSet.None);
+                planned = metadata.Extensions is { } list ? ExtensionFlag.Load(run).With(list) : null;
+                source = Read(file, scratch, run, SqlTimeZone.Utc, out _, extensions: planned);
                 File.Delete(file);
             }
 
@@ -152,12 +154,9 @@ internal static class RestoreVerb
                 source = Read(given, scratch, run, zone, out _);
             }
 
-            source = await source.WarnAsync(
-                run,
-                connection,
-                asksCluster: !isUnreadable && !metadata.EnablesExtensions,
-                cancellation
-            );
+            source = planned is null
+                ? await source.WarnAsync(run, connection, asksCluster: !isUnreadable, cancellation)
+                : source.Warn(run, planned, run.Typed.GetValue(dryRun));
             string? safety =
                 tables.Count == 0 || run.Typed.GetValue(noCopy)
                     ? null

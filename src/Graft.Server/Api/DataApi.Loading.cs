@@ -169,7 +169,7 @@ internal sealed partial class DataApi
 
     // A script with an error loads nothing, so return an error status. Shell scripts check the status (curl -f) and
     // would otherwise continue with an empty database.
-    private Task RespondToLoadAsync(
+    private async Task RespondToLoadAsync(
         RequestContext exchange,
         SqlWritten written,
         IReadOnlyList<SqlStatement> statements,
@@ -191,11 +191,12 @@ internal sealed partial class DataApi
             {
                 Answer = WithRowsAffected(written.Answer),
             };
-        return RespondToWriteAsync(
+        await RespondToWriteAsync(
             exchange,
             reported with
             {
                 Answer = WithRestoreHint(reported.Answer, isOfD1),
+                Warning = await SchemaWarnings.FindAsync(database, exchange, written),
             },
             statements,
             isAllOrNothing: true

@@ -202,7 +202,11 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             return;
         }
 
-        var tail = new ResponseMetadata(exchange.Elapsed, exchange.Parameters.Has("raft_index") ? index.Value : null);
+        var tail = new ResponseMetadata(
+            exchange.Elapsed,
+            exchange.Parameters.Has("raft_index") ? index.Value : null,
+            Warning: written.Warning
+        );
         await HttpText.WriteJsonAsync(exchange.Http, output =>
             new AnswerWriter(output, form).Write(answer, statements, isAllOrNothing, tail)
         );

@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 /// <summary>
 /// The SQLite authorizer for queries, which restricts reads. SQLite itself prevents writes (<c>query_only</c>).
 /// </summary>
-internal sealed class ReadAuthorizer
+internal sealed class ReadAuthorizer(ExtensionSet extensions)
 {
     // True only while a statement runs. The default is false, so a caller that just prepares a statement gets the full
     // checks.
@@ -82,6 +82,8 @@ internal sealed class ReadAuthorizer
         {
             case AuthorizerAction.Attach or AuthorizerAction.Detach:
                 return Refuse(SqlErrors.Standard.AttachNotAllowed);
+            case AuthorizerAction.Pragma when extensions.Problem is { } problem && ListsExtensions(first):
+                return Refuse(problem);
             case AuthorizerAction.Pragma:
                 Traits |= OwnNames.Is(first, "table_list"u8) ? StatementTraits.ListsTables : StatementTraits.None;
                 if (Pragmas.DescribesInternal(first, second))
@@ -133,6 +135,10 @@ internal sealed class ReadAuthorizer
                 return AuthorizerResult.Allow;
         }
     }
+
+    // These would succeed with fewer rows on a node that lacks an extension.
+    private static bool ListsExtensions(ReadOnlySpan<byte> pragma) =>
+        OwnNames.Is(pragma, "function_list"u8) || OwnNames.Is(pragma, "module_list"u8);
 
     private AuthorizerResult Refuse(string reason)
     {

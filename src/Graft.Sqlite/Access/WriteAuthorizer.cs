@@ -60,7 +60,9 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     /// Views that read an internal table. The inner statements of a full-text index could use such a view as their
     /// content source.
     /// </summary>
-    internal IReadOnlySet<string> ViewsOfOwn { get; set; } = SchemaNames.Empty.ViewsOfOwn;
+    private IReadOnlySet<string> ViewsOfOwn => (rules.JudgesOpenedTables ? Names : SchemaNames.Empty).ViewsOfOwn;
+
+    internal SchemaNames Names { get; set; } = SchemaNames.Empty;
 
     /// <summary>The traits seen since the last reset.</summary>
     internal StatementTraits Traits { get; set; }
@@ -161,6 +163,10 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
 
     /// <summary>Whether a virtual table with this name exists.</summary>
     internal bool IsVirtual(string table) => _virtualTables.Contains(table);
+
+    /// <summary>Like <see cref="OwnNames.IsRowOfVirtual"/>, but includes the tables of sqlite-vec.</summary>
+    internal bool IsRowOfVirtual(ReadOnlySpan<byte> table) =>
+        OwnNames.IsRowOfVirtual(table) || (table.EndsWith("_rowids"u8) && _shadowTables.Contains(NameText.Of(table)));
 
     /// <summary>Whether an FTS3 or FTS4 index with this name exists.</summary>
     internal bool CanAutoMerge(string table) => _mergingTables.Contains(table);
@@ -531,6 +537,8 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
             case AuthorizerAction.CreateVirtualTable
                 when Modules.WhyNotUse(Encoding.UTF8.GetString(second), rules, Errors, extensions) is { } reason:
                 return Refuse(reason);
+            case AuthorizerAction.CreateVirtualTable when Modules.FindTakenName(first, second, Names.Has) is { } taken:
+                return Refuse(SqlErrors.ReservedByVectorTable(taken));
             case AuthorizerAction.CreateIndex or AuthorizerAction.CreateTempIndex:
                 Traits |= StatementTraits.ReadsAllRows;
                 break;

@@ -135,6 +135,9 @@ internal partial class SqlErrors
     internal virtual string ModuleNotAllowed(string name) =>
         $"the module {name} isn't allowed because it reads one node's file or connection, or can't be interrupted";
 
+    internal static string ReservedByVectorTable(string name) =>
+        $"this vec0 table reserves the name {name}, which is already in use; choose another name for one of them";
+
     internal static string RenamedVectorTable =>
         "a vec0 table can't be renamed, because sqlite-vec would lose its shadow tables; copy the rows to a new table";
 

@@ -34,14 +34,14 @@ internal sealed unsafe class ReaderHooks : IDisposable
 
     internal ReaderHooks(SqliteConnection connection, TimeProvider time)
     {
-        (_connection, _time) = (connection, time);
+        (_connection, _time, Authorizer) = (connection, time, new ReadAuthorizer(connection.Extensions));
         _self = GCHandle.Alloc(this);
         nint argument = GCHandle.ToIntPtr(_self);
         connection.Library.SetAuthorizer(connection.Handle, &Authorize, argument);
         connection.Library.ProgressHandler(connection.Handle, StepsPerCall, &Progress, argument);
     }
 
-    internal ReadAuthorizer Authorizer { get; } = new();
+    internal ReadAuthorizer Authorizer { get; }
 
     /// <summary>
     /// Whether the query must stop because it blocks a WAL checkpoint, or because <see cref="Abort"/> was called.

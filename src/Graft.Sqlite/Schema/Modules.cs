@@ -101,6 +101,20 @@ internal static class Modules
         : sql.Contains("rtree", StringComparison.OrdinalIgnoreCase) ? OfTree
         : [];
 
+    /// <summary>Finds an existing table that a new vec0 table would turn into a read-only shadow table.</summary>
+    internal static string? FindTakenName(
+        ReadOnlySpan<byte> table,
+        ReadOnlySpan<byte> module,
+        Func<string, bool> exists
+    )
+    {
+        // A dump may create the real shadow tables first. They include _rowids, with which any other CREATE fails.
+        string name = NameText.Fold(NameText.Of(table));
+        return OwnNames.Is(module, "vec0"u8) && !exists($"{name}_rowids")
+            ? OfVectors.Select(suffix => $"{name}_{suffix}").FirstOrDefault(exists)
+            : null;
+    }
+
     /// <summary>Whether the table is an FTS3 or FTS4 index, which supports automerge.</summary>
     /// <param name="sql">The table's SQL as stored in the schema.</param>
     internal static bool CanAutoMerge(string sql) => ShadowsOf(sql) == OfFullText;

@@ -409,7 +409,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
                 hooks.Ids?.RecordInserted(SqliteLibrary.Span(table), rowId);
             }
 
-            if (operation == (int)AuthorizerAction.Insert && OwnNames.IsRowOfVirtual(SqliteLibrary.Span(table)))
+            if (operation == (int)AuthorizerAction.Insert && hooks.Authorizer.IsRowOfVirtual(SqliteLibrary.Span(table)))
             {
                 hooks.VirtualRowId = rowId;
             }

@@ -441,7 +441,7 @@ internal sealed class WriterSession : IDisposable
         SchemaObject[] charged = Array.FindAll(objects, static each => !ChangeTable.Is(each.Name));
         Costs = new SchemaCosts(charged, Rules.ReadsAsSqlite, Rules.BoundsEstimates);
         Names = new SchemaNames(Connection, objects, Costs);
-        Hooks.Authorizer.ViewsOfOwn = Rules.JudgesOpenedTables ? Names.ViewsOfOwn : SchemaNames.Empty.ViewsOfOwn;
+        Hooks.Authorizer.Names = Names;
         (string Name, string Sql)[] tables =
         [
             .. objects

@@ -119,6 +119,7 @@ public sealed class ExtensionTests : IDisposable
                 Assert.Contains("--extension bucket@1=FILE", status.Execution!.Problem, StringComparison.Ordinal);
                 Assert.Equal("21", await QueryAsync(at("d"), "SELECT sum(n) FROM t"));
                 await Assert.ThrowsAsync<ReadFailedException>(() => QueryAsync(at("d"), Search));
+                await Assert.ThrowsAsync<ReadFailedException>(() => QueryAsync(at("d"), BuiltInNames.Query));
                 await Assert.ThrowsAsync<ReadFailedException>(async () =>
                     await RunAsync(await at("d").BeginAsync(), Search)
                 );

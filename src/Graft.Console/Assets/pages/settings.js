@@ -121,12 +121,14 @@ export default function settingsPage(page) {
 }
 
 /** @param {any} database The SQLite section of `/status`. Settings appear under the names that the CLI uses. */
-function clusterPanel({ replication, time_zone, drop_table_cascade, changes, settings: others, fk_constraints }) {
+function clusterPanel(database) {
+  const { replication, time_zone, drop_table_cascade, changes, settings: others, fk_constraints } = database;
   const all = {
     replication,
     time_zone,
     drop_table_cascade: drop_table_cascade ? 'on' : 'off',
     changes: changes ? `on, kept for ${span(changes.max_age_seconds)} or up to ${size(changes.max_bytes)}` : 'off',
+    extensions: database.extensions,
     ...others,
   };
   return panel(

@@ -41,7 +41,8 @@ export async function restore(file) {
     update();
   };
 
-  return ask({
+  let warning = '';
+  const isRestored = await ask({
     title: isEmpty ? `Restore ${file.name}?` : isDatabase ? `Replace all data with ${file.name}?` : `Run ${file.name}?`,
     body: redraw => {
       update = redraw;
@@ -102,7 +103,7 @@ export async function restore(file) {
         }
       }, 500);
       try {
-        await upload(given.body, signal, part =>
+        warning = await upload(given.body, signal, part =>
           show(
             part < 1 ? `Uploading to ${name}: ${Math.floor(part * 100)}%` : `Verifying on ${name}…`,
             part < 1 ? part : null,
@@ -116,6 +117,16 @@ export async function restore(file) {
       }
     },
   });
+  if (warning) {
+    await ask({
+      title: `${file.name} was restored with warnings`,
+      body: () => warning.split('\n').map(line => notice('warning', line)),
+      action: 'Close',
+      isTold: true,
+    });
+  }
+
+  return isRestored;
 }
 
 /** @param {{ tables: { type: string }[] } | null} schema The current schema; null if unavailable. */
@@ -136,7 +147,7 @@ function loss(schema) {
 /**
  * Uploads a file with XMLHttpRequest, because fetch can't report upload progress.
  * @param {Blob} file @param {AbortSignal} signal @param {(part: number) => void} onProgress
- * @returns {Promise<void>}
+ * @returns {Promise<string>} The node's warnings, one per line.
  */
 function upload(file, signal, onProgress) {
   return new Promise((done, fail) => {
@@ -148,7 +159,7 @@ function upload(file, signal, onProgress) {
     request.onload = () => {
       const error = failureOf(request.responseText);
       request.status === 200 && !error
-        ? done()
+        ? done(JSON.parse(request.responseText).warning ?? '')
         : fail(
             new Error(
               request.status === 413
