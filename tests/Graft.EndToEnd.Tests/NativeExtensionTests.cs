@@ -129,7 +129,7 @@ public sealed class NativeExtensionTests : IAsyncDisposable
         AssertWarns(await GraftAsync(3, "restore", "archive"));
         await CompareAsync(3);
 
-        await ExecuteAsync(3, "DROP TABLE v; DROP TABLE secret; DROP TABLE wide; DROP TABLE t");
+        await ExecuteAsync(3, "DROP TABLE v; DROP TABLE secret; DROP TABLE wide; DROP TABLE t; DROP TABLE graft_undo");
         AssertWarns(await GraftAsync(3, "import", "dump.sql"));
         await CompareAsync(3);
         await GraftAsync(3, ["restore", "dump.sql", "--yes", "--no-safety-copy", .. Flags]);
