@@ -151,6 +151,9 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
     /// <summary>The connection's vector search, which is disposed with this object; null if there is none.</summary>
     internal VectorSearch? Vectors { get; set; }
 
+    /// <summary>The replacement for <c>fts5_locale</c>, if there is one. It is disposed with this object.</summary>
+    internal IDisposable? Locales { get; set; }
+
     /// <summary>The connection's UUID functions, which are disposed with this object; null if there are none.</summary>
     internal UuidFunctions? Uuids { get; set; }
 
@@ -172,6 +175,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         _regexp?.Dispose();
         _collecting?.Dispose();
         Vectors?.Dispose();
+        Locales?.Dispose();
         Uuids?.Dispose();
         _original.Dispose();
         Recorded.Dispose();

@@ -62,9 +62,6 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// </summary>
     internal IdSource? Ids { get; set; }
 
-    /// <summary>The replacement for <c>fts5_locale</c>, if there is one. It is disposed with this object.</summary>
-    internal LocaleFunction? Locales { get; set; }
-
     /// <summary>The UUID functions, whose generator is part of the <see cref="State"/>.</summary>
     internal UuidFunctions? Uuids { get; set; }
 
@@ -134,7 +131,6 @@ internal sealed unsafe partial class WriterHooks : IDisposable
 
     public void Dispose()
     {
-        Locales?.Dispose();
         if (_self.IsAllocated)
         {
             _self.Free();

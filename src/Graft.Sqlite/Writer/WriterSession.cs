@@ -114,7 +114,7 @@ internal sealed class WriterSession : IDisposable
                 }
                 : null;
             Hooks.Uuids = Functions.Uuids = replicatesEffects && Rules.HasUuids ? new UuidFunctions(connection) : null;
-            Hooks.Locales = LocaleFunction.Replace(connection, Hooks.Authorizer, Rules);
+            Functions.Locales = LocaleFunction.Replace(connection, Hooks.Authorizer, Rules);
             Hooks.Ids = Rules.TakesTransactions ? new IdSource(this) : null;
             _batch = (Own("BEGIN IMMEDIATE"), Own("COMMIT"), Own("ROLLBACK"));
             _row = (
