@@ -207,7 +207,8 @@ internal sealed class LeadershipDeferral(
     }
 
     // Nodes don't report whether they can execute. Leadership moves through the voters in the order of their IDs, so
-    // that two unfit nodes can't keep it between them. Voters that can't lead the dependent group come last.
+    // that two unfit nodes can't keep it between them. Voters that are silent, such as the failed leader before this
+    // one, or that can't lead the dependent group, come last.
     private void HandOverExecution(Instant now)
     {
         _deferredAt = now;
@@ -215,7 +216,8 @@ internal sealed class LeadershipDeferral(
             .Membership.Members.ToArray()
             .Select(static member => member.Id)
             .Where(id => id != core.Id && !core.IsMemberHalted(id))
-            .OrderBy(id => core.HostRank?.Invoke(id) == 0)
+            .OrderBy(id => core.RankAsSuccessor(id) == 0 && now - services.Peers.HeardAt(id) >= electionTimeout / 2)
+            .ThenBy(id => core.HostRank?.Invoke(id) == 0)
             .ThenBy(id => unchecked(id.Value - core.Id.Value));
         foreach (NodeId voter in voters)
         {

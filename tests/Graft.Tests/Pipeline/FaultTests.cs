@@ -75,6 +75,28 @@ public sealed class FaultTests
             Assert.Equal(able, cluster.Leader);
         });
 
+    [Theory]
+    [InlineData("b", "c")]
+    [InlineData("c", "b")]
+    public void A_new_leader_that_cannot_execute_does_not_hand_over_to_its_failed_predecessor(
+        string unfit,
+        string able
+    ) =>
+        ToyCluster.Play(async cluster =>
+        {
+            // Only the unfit node has the last entry, so it wins the election.
+            cluster[unfit].CanExecute = false;
+            cluster.Nodes.Network.Cut("a", able);
+            await cluster.WriteAsync("one");
+            cluster.Isolate("a");
+            TimeSpan start = cluster.Now;
+
+            await cluster.UntilAsync(() => cluster.Leader == unfit || cluster.Leader == able);
+            Assert.Equal("2:two", await cluster.WriteAsync("two", on: able));
+
+            Assert.InRange((cluster.Now - start).TotalSeconds, 0, 3);
+        });
+
     [Fact]
     public void A_leader_without_a_successor_rejects_commands_until_its_executor_opens_again() =>
         ToyCluster.Play(async cluster =>
