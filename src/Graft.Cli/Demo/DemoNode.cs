@@ -50,6 +50,12 @@ internal sealed class DemoNode : IAsyncDisposable
             "info",
             .. joinArguments,
         ]);
+
+        // The nodes share a machine, so they start sooner if they don't spin or optimize their startup code. The
+        // numbers are hexadecimal (clrconfigvalues.h in dotnet/runtime): 1,024 calls, counted after one second.
+        start.Environment.TryAdd("DOTNET_ThreadPool_UnfairSemaphoreSpinLimit", "0");
+        start.Environment.TryAdd("DOTNET_TC_CallCountThreshold", "400");
+        start.Environment.TryAdd("DOTNET_TC_CallCountingDelayMs", "3E8");
         Process process = Process.Start(start) ?? throw new IOException($"Failed to start the process for {Name}.");
         _process = process;
         process.ErrorDataReceived += (_, line) =>
