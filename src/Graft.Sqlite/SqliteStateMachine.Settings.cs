@@ -130,6 +130,17 @@ public sealed partial class SqliteStateMachine
     internal bool AllowsNamedDatabases =>
         EngineConfig.Current is { Rules.HasNamedDatabases: true } engine && engine.Fingerprint.Value == InForce?.Value;
 
+    /// <summary>The extensions, as of this node's applied log. Thread-safe.</summary>
+    internal ExtensionSet Extensions => (_replica as EffectsReplica)?.Extensions ?? _services.Extensions;
+
+    /// <summary>The value of the <c>extensions</c> setting; null if the cluster doesn't support it.</summary>
+    internal ExtensionList? EnabledExtensions =>
+        _replica is EffectsReplica && EngineConfig.Current.Rules.LoadsExtensions ? Extensions.Enabled : null;
+
+    /// <summary>Whether this node has the function, collation or module, built in or in an enabled extension.</summary>
+    internal bool Meets(SchemaNeed need) =>
+        BuiltInNames.Of(EngineConfig.Current.Library).Has(need) || need.IsMetBy(Extensions);
+
     /// <summary>The webhooks, as of this node's applied log.</summary>
     internal WebhookStore Webhooks => _services.Webhooks;
 

@@ -26,6 +26,9 @@ internal sealed class MetadataRestore
 
     internal RestoreReport Report { get; } = new();
 
+    /// <summary>The extensions that the restore enables before it loads the data; null if it enables none.</summary>
+    internal ExtensionList? Extensions { get; private set; }
+
     /// <summary>The plan for a backup file or directory.</summary>
     internal static MetadataRestore OfBackup() => Nothing("a backup has none");
 
@@ -214,9 +217,32 @@ internal sealed class MetadataRestore
             ClusterChangeRetention.Format(null),
             SqlWire.EncodeChangeRetention(archived.Changes)
         );
-        if (archived.Settings is not { } values)
+        if (archived.Extensions is { Labels.Count: > 0 } extensions)
         {
-            yield break;
+            bool hasAll = extensions.MissingFrom(ExtensionFacts.Loaded.Text(leader)).Length == 0;
+            yield return new(
+                ExtensionList.Key,
+                extensions.ToString(),
+                hasAll ? ExtensionFacts.Enabled.Text(leader) : null,
+                ExtensionList.NoneText,
+                extensions.EncodeCommand()
+            );
+        }
+    }
+
+    private static IEnumerable<ArchivedSetting> ListDurations(ClusterMetadata archived, RestoreTarget target)
+    {
+        // A cluster without optimize-interval never updated its statistics, and its query plans must not change.
+        ClusterSettings values = archived.Settings ?? ClusterSettings.Parse(null);
+        ClusterSettings? own = ClusterSettingCalls.Of(target.Leader);
+        bool runsProgram = target.HasTables is null;
+        if (
+            !runsProgram
+            && own?.Has(ClusterSetting.OptimizeInterval) == true
+            && !values.Has(ClusterSetting.OptimizeInterval)
+        )
+        {
+            values = values.With(ClusterSetting.OptimizeInterval, TimeSpan.Zero);
         }
 
         foreach (ClusterSetting setting in values.Present)
@@ -224,9 +250,7 @@ internal sealed class MetadataRestore
             yield return new(
                 setting.Key,
                 ClusterSetting.Format(values[setting]),
-                ClusterSettingCalls.Of(leader) is { } own && own.Has(setting)
-                    ? ClusterSetting.Format(own[setting])
-                    : null,
+                own?.Has(setting) == true ? ClusterSetting.Format(own[setting]) : null,
                 ClusterSetting.Format(setting.Initial),
                 setting.EncodeCommand(values[setting])
             )
@@ -261,7 +285,9 @@ internal sealed class MetadataRestore
     {
         List<string> restored = [];
         List<string> omitted = [];
-        foreach (ArchivedSetting setting in ListSettings(archived, target.Leader))
+        foreach (
+            ArchivedSetting setting in ListSettings(archived, target.Leader).Concat(ListDurations(archived, target))
+        )
         {
             string text = $"{setting.Key}={setting.Value}";
             if (setting.Value == (setting.Current ?? setting.IfUnsupported))
@@ -272,6 +298,7 @@ internal sealed class MetadataRestore
             {
                 restored.Add(text);
                 _settings.Add((text, setting.Command));
+                Extensions ??= setting.Key == ExtensionList.Key ? archived.Extensions : null;
             }
             else
             {

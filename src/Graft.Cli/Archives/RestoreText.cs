@@ -106,6 +106,13 @@ internal static class RestoreText
             }
 
             json.WriteEndArray();
+            if (source.Warnings.Count > 0)
+            {
+                json.WriteStartArray("schemaWarnings");
+                source.Warnings.ToList().ForEach(json.WriteStringValue);
+                json.WriteEndArray();
+            }
+
             if (tables is null)
             {
                 json.WriteNull("replacedTables");

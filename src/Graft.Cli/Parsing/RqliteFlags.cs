@@ -20,7 +20,7 @@ internal static class RqliteFlags
     /// </summary>
     internal static readonly OrderedDictionary<string, string> All = new(StringComparer.Ordinal)
     {
-        ["extensions-path"] = "none; extensions aren't loaded, because they run native code in the node",
+        ["extensions-path"] = "--extension NAME@VERSION=FILE for each file; see graft help extensions",
         ["cdc-config"] = "graft configuration set changes=on, then graft changes or graft webhook add",
         ["otlp-endpoint"] = "--otlp URL, such as http://localhost:4318",
         ["otlp-interval"] = "none; metrics are exported every minute",
@@ -65,7 +65,7 @@ internal static class RqliteFlags
         ["fk"] = "--foreign-keys on, which is the default (rqlite's default is off)",
         ["db-max-ro-conns"] = "none on the command line; set SqliteOptions.ReadersMax in code",
         ["auto-vacuum-int"] = "graft command VACUUM, run by cron or a timer",
-        ["auto-optimize-int"] = "graft command ANALYZE, run by cron or a timer",
+        ["auto-optimize-int"] = "graft configuration set optimize-interval=24h, the default of new clusters",
         ["raft-log-level"] = "--log-level LEVEL",
         ["raft-non-voter"] = "--learner",
         ["raft-snap"] = Snapshots,

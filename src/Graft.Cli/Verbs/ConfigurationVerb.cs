@@ -18,7 +18,7 @@ internal static class ConfigurationVerb
                 Remarks =
                 [
                     "The membership (see graft member) and these settings apply to the whole cluster:",
-                    "time-zone, drop-table-cascade, replication, changes,",
+                    "time-zone, drop-table-cascade, replication, changes, extensions,",
                     $"{string.Join(", ", DurationKeys)}.",
                     "All other settings are specific to each node, and are read at startup. To list a",
                     "node's settings, run graft config explain --node.",
@@ -49,6 +49,7 @@ internal static class ConfigurationVerb
         setting.CompletionSources.Add(
             $"{DropTableCascade.Key}=",
             $"{ClusterChangeRetention.Key}=",
+            $"{ExtensionList.Key}=",
             $"{MaxSizeSetting.Key}="
         );
         setting.CompletionSources.Add([.. DurationKeys.Select(static key => $"{key}=")]);
@@ -87,6 +88,8 @@ internal static class ConfigurationVerb
                 "row-changes.",
                 "With --database, max-size=5GiB limits the size of that named database, and",
                 "max-size=off removes the limit.",
+                "With extensions=NAME@VERSION, SQL can use an extension that every node has",
+                "loaded. See graft help extensions.",
                 .. ClusterSetting.All.SelectMany(static each => Words.Wrap(each.Describe(each.Key), HelpText.Width)),
                 "All other settings are specific to each node and are read at startup, so you can",
                 "correct them even if the cluster has no quorum. To change such a setting,",
@@ -134,6 +137,11 @@ internal static class ConfigurationVerb
                 return MaxSizeSetting.SetAsync(run, size, cancellation);
             }
 
+            if (parts is [ExtensionList.Key, var extensions])
+            {
+                return ClusterExtensions.SetAsync(run, connection, extensions, cancellation);
+            }
+
             if (parts is [_, var duration] && ClusterSetting.Find(parts[0]) is { } replicated)
             {
                 return ClusterSettingCalls.SetAsync(run, connection, replicated, duration, cancellation);
@@ -159,6 +167,7 @@ internal static class ConfigurationVerb
                                     .Append(DropTableCascade.Key)
                                     .Append(MaxSizeSetting.Key)
                                     .Append(ClusterChangeRetention.Key)
+                                    .Append(ExtensionList.Key)
                                     .Concat(DurationKeys)
                             )
                                 is { Length: > 0 } near
@@ -199,6 +208,7 @@ internal static class ConfigurationVerb
                 leader?.ReplicatesEffects,
                 ClusterChangeRetention.Of(leader),
                 ClusterSettingCalls.Of(leader),
+                ExtensionFacts.Enabled.Text(leader),
                 DatabaseRules.MaxBytes.Number(leader)
             )
         );
@@ -213,6 +223,7 @@ internal static class ConfigurationVerb
         bool? replicatesEffects = null,
         ChangeRetention? changes = null,
         ClusterSettings? settings = null,
+        string? extensions = null,
         long? maxBytes = null
     ) =>
         JsonText.Of(
@@ -263,6 +274,11 @@ internal static class ConfigurationVerb
                 if (maxBytes is { } limit)
                 {
                     json.WriteString("MaxSize", MaxSizeSetting.Format(limit));
+                }
+
+                if (extensions is not (null or ExtensionList.NoneText))
+                {
+                    json.WriteString("Extensions", extensions);
                 }
 
                 if (changes is not null)

@@ -286,6 +286,8 @@ internal sealed class StatusReport(
                     ["drop_table_cascade"] = machine.DropTableCascade,
                     ["replication"] = ReplicationModeNames.Of(machine.Replication),
                     ["changes"] = OfChanges(machine),
+                    ["extensions"] = machine.EnabledExtensions?.ToString(),
+                    ["loaded_extensions"] = machine.Extensions.Available,
                     ["settings"] = SettingsApi.Describe(machine.ClusterSettings),
                 }
                 : null,

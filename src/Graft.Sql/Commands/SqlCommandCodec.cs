@@ -208,7 +208,7 @@ internal static class SqlCommandCodec
         }
 
         body = command[^reader.Remaining..];
-        if (kind == (byte)SqlCommandKind.Vacuum)
+        if (kind is (byte)SqlCommandKind.Vacuum or (byte)SqlCommandKind.Optimize)
         {
             reader.ExpectEnd();
         }

@@ -67,8 +67,11 @@ internal enum SqlCommandKind : byte
     /// <summary>Changes a <see cref="ClusterSetting"/>.</summary>
     Setting = 22,
 
+    /// <summary>Updates stale statistics, unless <see cref="ClusterSetting.OptimizeInterval"/> is off.</summary>
+    Optimize = 23,
+
     /// <summary>Opens or retires a named database, or changes its size limit (<see cref="DatabaseChange"/>).</summary>
-    Database = 23,
+    Database = 24,
 
     /// <summary>
     /// Wraps another command and identifies the client that sent it (<see cref="CommandSender"/>). This prefix is

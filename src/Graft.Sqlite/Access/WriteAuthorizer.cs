@@ -13,7 +13,8 @@ namespace Graft.Sqlite;
 /// </remarks>
 /// <param name="rules">The active rule set.</param>
 /// <param name="temporary">The connection's temporary schema.</param>
-internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema temporary)
+/// <param name="extensions">The connection's extensions.</param>
+internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema temporary, ExtensionSet extensions)
 {
     private readonly HashSet<string> _virtualTables = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _fullTextTables = new(StringComparer.OrdinalIgnoreCase);
@@ -59,7 +60,9 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     /// Views that read an internal table. The inner statements of a full-text index could use such a view as their
     /// content source.
     /// </summary>
-    internal IReadOnlySet<string> ViewsOfOwn { get; set; } = SchemaNames.Empty.ViewsOfOwn;
+    private IReadOnlySet<string> ViewsOfOwn => (rules.JudgesOpenedTables ? Names : SchemaNames.Empty).ViewsOfOwn;
+
+    internal SchemaNames Names { get; set; } = SchemaNames.Empty;
 
     /// <summary>The traits seen since the last reset.</summary>
     internal StatementTraits Traits { get; set; }
@@ -160,6 +163,10 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
 
     /// <summary>Whether a virtual table with this name exists.</summary>
     internal bool IsVirtual(string table) => _virtualTables.Contains(table);
+
+    /// <summary>Like <see cref="OwnNames.IsRowOfVirtual"/>, but includes the tables of sqlite-vec.</summary>
+    internal bool IsRowOfVirtual(ReadOnlySpan<byte> table) =>
+        OwnNames.IsRowOfVirtual(table) || (table.EndsWith("_rowids"u8) && _shadowTables.Contains(NameText.Of(table)));
 
     /// <summary>Whether an FTS3 or FTS4 index with this name exists.</summary>
     internal bool CanAutoMerge(string table) => _mergingTables.Contains(table);
@@ -512,6 +519,8 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
             or AuthorizerAction.DropTempTrigger
             or AuthorizerAction.DropTempView when !Temporary.IsAllowed:
                 return Refuse(Errors.TemporaryObject);
+            case AuthorizerAction.AlterTable when _shadowTables.Contains($"{NameText.Of(second)}_vector_chunks00"):
+                return Refuse(SqlErrors.RenamedVectorTable);
             case AuthorizerAction.AlterTable:
                 Traits |= StatementTraits.Alters | StatementTraits.ReadsAllRows;
                 return IsShadowOfClient(second) ? Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(second)))
@@ -525,8 +534,11 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
                 return Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(first)));
             case AuthorizerAction.DropTable when OwnNames.IsStatistics(first) && !rules.DropsStatistics:
                 return Refuse(Errors.DropStatistics);
-            case AuthorizerAction.CreateVirtualTable when !Modules.IsAllowed(second, rules):
-                return Refuse(Errors.ModuleNotAllowed(Encoding.UTF8.GetString(second)));
+            case AuthorizerAction.CreateVirtualTable
+                when Modules.WhyNotUse(Encoding.UTF8.GetString(second), rules, Errors, extensions) is { } reason:
+                return Refuse(reason);
+            case AuthorizerAction.CreateVirtualTable when Modules.FindTakenName(first, second, Names.Has) is { } taken:
+                return Refuse(SqlErrors.ReservedByVectorTable(taken));
             case AuthorizerAction.CreateIndex or AuthorizerAction.CreateTempIndex:
                 Traits |= StatementTraits.ReadsAllRows;
                 break;

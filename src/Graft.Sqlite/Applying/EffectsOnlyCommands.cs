@@ -20,11 +20,15 @@ internal static class EffectsOnlyCommands
             case SqlCommandKind.Webhooks:
                 _ = WebhookCodec.ReadChange(body);
                 return ChangeErrors.NeedsEffects;
+            case SqlCommandKind.Setting when rules.LoadsExtensions && ExtensionList.ReadCommand(body) is not null:
+                return ExtensionList.Unsupported;
             case SqlCommandKind.Setting:
                 return ClusterSetting.ReadCommand(body, rules.Number).Setting.Unsupported;
             case SqlCommandKind.Database:
                 _ = DatabaseChange.Read(body);
                 return DatabaseErrors.NotNamed;
+            case SqlCommandKind.Optimize:
+                return ClusterSetting.OptimizeInterval.Unsupported;
             default:
                 return null;
         }

@@ -98,6 +98,9 @@ internal sealed class EffectsReplica : IReplica
     /// <summary>Whether this node has the agreed engine.</summary>
     internal bool CanExecute => _canExecute;
 
+    /// <summary>The extensions of the open connections. Thread-safe.</summary>
+    internal ExtensionSet Extensions => _open?.Factory.Extensions ?? _services.Extensions;
+
     /// <inheritdoc cref="StructureCheck.Damage"/>
     internal string? Damage => _structure.Damage;
 
@@ -130,10 +133,7 @@ internal sealed class EffectsReplica : IReplica
         _services.Queries.RecentResults.Record(applied.At.Index, applied.Result.ToArray());
         _services.Transactions.RecordClock();
         effects.ReportChanges(_stageChange);
-        if (SqlCommandCodec.PeekOwnKind(applied.Command) is SqlCommandKind.PartsBegin or SqlCommandKind.LoadBegin)
-        {
-            _services.AbandonedUploads.Wake();
-        }
+        _services.Upkeep.OnApplied(applied, changesPages: effects.Change != PageChange.None);
 
         // Creating a temporary object counts as a schema change, but effects without pages have no traits.
         if (effects.Change == PageChange.None || effects.Traits.HasFlag(EffectsTraits.ChangesSchema))
@@ -338,7 +338,7 @@ internal sealed class EffectsReplica : IReplica
     private void ReloadSettings()
     {
         Engine engine = _settings.Load();
-        if (engine.Fingerprint.Value == Generation.Engine.Fingerprint.Value)
+        if (engine.Fingerprint.Value == Generation.Engine.Fingerprint.Value && _settings.Extensions == Extensions)
         {
             Use(Generation.Engine);
         }
@@ -351,7 +351,15 @@ internal sealed class EffectsReplica : IReplica
     private ReaderPool OpenConnections(Engine engine)
     {
         OpenGeneration? before = _open;
-        var open = new OpenGeneration(_services, _store, engine) { LastTime = before?.LastTime ?? default };
+        if (_settings.Extensions.Problem is { } problem && problem != Extensions.Problem)
+        {
+            _services.Alarm?.Invoke(problem);
+        }
+
+        var open = new OpenGeneration(_services, _store, engine, _settings.Extensions)
+        {
+            LastTime = before?.LastTime ?? default,
+        };
         _open = open;
         Use(engine);
         before?.Close();
@@ -363,6 +371,9 @@ internal sealed class EffectsReplica : IReplica
         ClusterEngineConfig config = _services.EngineConfig;
         config.Current = engine;
         _services.Changes.Maintenance.SetOn(Settings?.Changes is not null);
+        _services.Upkeep.Statistics.SetInterval(
+            _services.ClusterSettings?[ClusterSetting.OptimizeInterval] ?? TimeSpan.Zero
+        );
         _canExecute = config.InForce is not { } agreed || agreed.Value == engine.Fingerprint.Value;
 
         // Until the cluster has agreed on rule set 5, this node may be rolled back to release 0.3.0.

@@ -169,6 +169,9 @@ internal static class RuleSets
     {
         Number = 6,
         HidesTablesFromEmptyCall = true,
+        LoadsExtensions = true,
+        HasUuids = true,
+        UpdatesStatistics = true,
         HasNamedDatabases = true,
         ReleasedAs = null,
     };

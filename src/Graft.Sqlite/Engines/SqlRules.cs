@@ -398,6 +398,15 @@ internal sealed record SqlRules
     /// <summary><see cref="HidesOwnTables"/> also applies to <c>pragma_table_list()</c> with parentheses.</summary>
     public bool HidesTablesFromEmptyCall { get; init; }
 
+    /// <summary>A database can enable extensions, and a missing module has its own error.</summary>
+    public bool LoadsExtensions { get; init; }
+
+    /// <summary>Under effects replication, writes can call the UUID functions, and the log records the seed.</summary>
+    public bool HasUuids { get; init; }
+
+    /// <summary>A command can update the query planner's statistics.</summary>
+    public bool UpdatesStatistics { get; init; }
+
     /// <summary>The cluster may create named databases, which all members then support.</summary>
     public bool HasNamedDatabases { get; init; }
 
@@ -414,6 +423,7 @@ internal sealed record SqlRules
     /// <summary>The highest command kind that this set supports.</summary>
     internal SqlCommandKind LastCommand =>
         HasNamedDatabases ? SqlCommandKind.Database
+        : UpdatesStatistics ? SqlCommandKind.Optimize
         : HasClusterSettings ? SqlCommandKind.Setting
         : AllowsEffects ? SqlCommandKind.Webhooks
         : DropsWithoutCascade ? SqlCommandKind.DropTableCascade

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using Graft.Pages;
 
 namespace Graft.Sqlite;
@@ -33,12 +34,12 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
 
     /// <summary>Ends an execution. If the effects have parts, the layer is sealed after the last part.</summary>
     /// <exception cref="DeltaException">The delta doesn't reproduce the pages.</exception>
-    internal Execution Write(ExecutionId id, byte[] result, EffectsTraits traits)
+    internal Execution Write(ExecutionId id, byte[] result, EffectsTraits traits, UInt128? uuidSeed = null)
     {
         byte[] buffer = Buffers.Rent(partBytesMax);
         try
         {
-            return Write(id, result, traits, buffer.AsSpan(0, partBytesMax));
+            return Write(id, result, traits, uuidSeed, buffer.AsSpan(0, partBytesMax));
         }
         finally
         {
@@ -46,12 +47,18 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
         }
     }
 
-    private Execution Write(ExecutionId id, byte[] result, EffectsTraits traits, Span<byte> buffer)
+    private Execution Write(ExecutionId id, byte[] result, EffectsTraits traits, UInt128? uuidSeed, Span<byte> buffer)
     {
         PageOverlay overlay = pages.Overlay;
         ReadOnlySpan<byte> rowIds = RowIds.Records;
         rowIds.CopyTo(buffer[SqlEffects.HeaderBytes..]);
         int start = SqlEffects.HeaderBytes + rowIds.Length;
+        if (uuidSeed is { } seed)
+        {
+            BinaryPrimitives.WriteUInt128LittleEndian(buffer[start..], seed);
+            (start, traits) = (start + UuidSeed.Bytes, traits | EffectsTraits.HasUuidSeed);
+        }
+
         bool hasParts = !_encoder.TryEncode(overlay, buffer[start..], out int length);
         bool isEmpty = !hasParts && _encoder.IsEmpty;
         if (hasParts)
@@ -67,7 +74,7 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
         SqlEffects.WriteHeader(
             buffer,
             isEmpty ? PageChange.None : PageChange.Delta,
-            isEmpty ? traits & EffectsTraits.RejectsEngine : traits,
+            isEmpty ? traits & (EffectsTraits.RejectsEngine | EffectsTraits.HasUuidSeed) : traits,
             rowIds.Length
         );
         byte[] effects = buffer[..(isEmpty ? start : start + length)].ToArray();

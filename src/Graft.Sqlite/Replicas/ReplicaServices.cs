@@ -41,7 +41,10 @@ internal sealed class ReplicaServices
                 enginesDirectory,
                 followsForeignKeys: options.ExplicitForeignKeys is null
             )
-        );
+        )
+        {
+            Extensions = ExtensionCheck.Load(options.Extensions, library),
+        };
         Writer = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true, isOnDemand: options.IsNamed);
         Transactions = new TransactionManager(
             () => ForClient(current()?.TransactionSource),
@@ -60,7 +63,7 @@ internal sealed class ReplicaServices
         };
         Named = new NamedState(Queries.Activity, options.IsNamed);
         Changes = new ChangeService(Queries, Accounts, Time, Transactions.NewId);
-        AbandonedUploads = new AbandonedUploads(Queries, Time);
+        Upkeep = new DatabaseUpkeep(Queries, Time);
     }
 
     internal static InvalidOperationException NotOpen => new("The database isn't open.");
@@ -84,6 +87,9 @@ internal sealed class ReplicaServices
 
     internal ClusterEngineConfig EngineConfig { get; }
 
+    /// <inheritdoc cref="ClusterEngineConfig.Extensions"/>
+    internal ExtensionSet Extensions => EngineConfig.Extensions;
+
     internal AccountStore Accounts { get; } = new();
 
     internal WebhookStore Webhooks { get; } = new();
@@ -105,7 +111,7 @@ internal sealed class ReplicaServices
 
     internal ChangeService Changes { get; }
 
-    internal AbandonedUploads AbandonedUploads { get; }
+    internal DatabaseUpkeep Upkeep { get; }
 
     /// <summary>Reports a problem to the operator, from any thread. Null unless a node drives the machine.</summary>
     internal Action<string>? Alarm { get; set; }

@@ -21,6 +21,12 @@ public sealed record SqliteOptions
     public string? Library { get; init; }
 
     /// <summary>
+    /// Gets the native extensions that this node has. They are loaded and checked in this process when the state
+    /// machine is created. SQL can use those that <see cref="SqliteDatabase.SetExtensionsAsync"/> has enabled.
+    /// </summary>
+    public IReadOnlyList<SqliteExtension> Extensions { get; init; } = [];
+
+    /// <summary>
     /// Gets whether a new cluster enforces foreign keys. The default is true. If this is not set, the node uses the
     /// value that its cluster has agreed on. A different value takes effect once all members have been started with it.
     /// </summary>
@@ -101,14 +107,19 @@ public sealed record SqliteOptions
     /// <summary>The disk space that a query or a transaction may keep the page store from freeing.</summary>
     internal long RetainedBytesMax { get; init; } = 1 << 30;
 
-    /// <summary>The settings of a new database. A single thread can't enforce a time limit.</summary>
+    /// <summary>
+    /// The settings of a new database. A simulation's single thread can't enforce a time limit, and its checks expect
+    /// only the clients' writes.
+    /// </summary>
     internal ClusterSettings InitialSettings
     {
         get =>
             field
             ?? (
                 Inline
-                    ? ClusterSettings.Initial.With(ClusterSetting.WriteTimeLimit, TimeSpan.Zero)
+                    ? ClusterSettings
+                        .Initial.With(ClusterSetting.WriteTimeLimit, TimeSpan.Zero)
+                        .With(ClusterSetting.OptimizeInterval, TimeSpan.Zero)
                     : ClusterSettings.Initial
             );
         init;

@@ -35,7 +35,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
 
     internal WriterHooks(SqliteConnection connection, SqlRules rules, TemporarySchema temporary)
     {
-        (_connection, Authorizer) = (connection, new WriteAuthorizer(rules, temporary));
+        (_connection, Authorizer) = (connection, new WriteAuthorizer(rules, temporary, connection.Extensions));
         _self = GCHandle.Alloc(this);
         nint argument = GCHandle.ToIntPtr(_self);
         SqliteLibrary library = connection.Library;
@@ -62,8 +62,8 @@ internal sealed unsafe partial class WriterHooks : IDisposable
     /// </summary>
     internal IdSource? Ids { get; set; }
 
-    /// <summary>The replacement for <c>fts5_locale</c>, if there is one. It is disposed with this object.</summary>
-    internal LocaleFunction? Locales { get; set; }
+    /// <summary>The UUID functions, whose generator is part of the <see cref="State"/>.</summary>
+    internal UuidFunctions? Uuids { get; set; }
 
     /// <summary>Notified of each inserted row; null on a connection that does not apply entries.</summary>
     internal IRowIdListener? OpenIds { get; set; }
@@ -131,7 +131,6 @@ internal sealed unsafe partial class WriterHooks : IDisposable
 
     public void Dispose()
     {
-        Locales?.Dispose();
         if (_self.IsAllocated)
         {
             _self.Free();
@@ -186,12 +185,20 @@ internal sealed unsafe partial class WriterHooks : IDisposable
 
     /// <summary>Captures the state that the next statement would see.</summary>
     internal EntryState State() =>
-        new(_random, EntryChanges, _connection.Library.LastInsertRowId(_connection.Handle), SawLastRowId, SawAutomerge);
+        new(
+            _random,
+            EntryChanges,
+            _connection.Library.LastInsertRowId(_connection.Handle),
+            SawLastRowId,
+            SawAutomerge,
+            Uuids?.Generator
+        );
 
     /// <summary>Restores the state after a skipped statement, as if it had run.</summary>
     internal void RestoreState(in EntryState state)
     {
         _random = state.Random;
+        Uuids?.Generator = state.Uuids ?? Uuids.Generator;
         RestoreTotalChanges(state.TotalChanges);
         _connection.Library.SetLastInsertRowId(_connection.Handle, state.LastRowId);
         SawLastRowId |= state.SawLastRowId;
@@ -398,7 +405,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
                 hooks.Ids?.RecordInserted(SqliteLibrary.Span(table), rowId);
             }
 
-            if (operation == (int)AuthorizerAction.Insert && OwnNames.IsRowOfVirtual(SqliteLibrary.Span(table)))
+            if (operation == (int)AuthorizerAction.Insert && hooks.Authorizer.IsRowOfVirtual(SqliteLibrary.Span(table)))
             {
                 hooks.VirtualRowId = rowId;
             }

@@ -114,7 +114,8 @@ internal sealed class WriterSession : IDisposable
                     TryPay = Functions.TryPay,
                 }
                 : null;
-            Hooks.Locales = LocaleFunction.Replace(connection, Hooks.Authorizer, Rules);
+            Hooks.Uuids = Functions.Uuids = replicatesEffects && Rules.HasUuids ? new UuidFunctions(connection) : null;
+            Functions.Locales = LocaleFunction.Replace(connection, Hooks.Authorizer, Rules);
             Hooks.Ids = Rules.TakesTransactions ? new IdSource(this) : null;
             _batch = (Own("BEGIN IMMEDIATE"), Own("COMMIT"), Own("ROLLBACK"));
             _row = (
@@ -441,7 +442,7 @@ internal sealed class WriterSession : IDisposable
         SchemaObject[] charged = Array.FindAll(objects, static each => !ChangeTable.Is(each.Name));
         Costs = new SchemaCosts(charged, Rules.ReadsAsSqlite, Rules.BoundsEstimates);
         Names = new SchemaNames(Connection, objects, Costs);
-        Hooks.Authorizer.ViewsOfOwn = Rules.JudgesOpenedTables ? Names.ViewsOfOwn : SchemaNames.Empty.ViewsOfOwn;
+        Hooks.Authorizer.Names = Names;
         (string Name, string Sql)[] tables =
         [
             .. objects

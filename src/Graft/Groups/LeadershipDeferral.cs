@@ -56,6 +56,9 @@ internal sealed class LeadershipDeferral(
     /// <summary>Whether this leader replicates effects, but can't execute commands.</summary>
     internal bool CannotExecute { get; set; }
 
+    /// <summary>Whether this node knows that it could not execute commands as the leader.</summary>
+    internal bool LacksExecutor { get; set; }
+
     /// <summary>Whether this leader is busy with a long write, which a leadership transfer would abort.</summary>
     internal bool HasLongWrite { get; set; }
 
@@ -104,6 +107,7 @@ internal sealed class LeadershipDeferral(
             ? "it is not a voter"
         : poison.IsDelayingSuspect ? Impairment.Halted.Describe()
         : Fitness.Impairment.Describe() is { } impairment ? impairment
+        : LacksExecutor ? "it can't execute writes"
         : IsLowOnSpace ? "it is low on disk space"
         : CompareClocks(now) < TimeSpan.Zero ? "its clock is ahead of the other voters' clocks"
         : null;
@@ -203,7 +207,8 @@ internal sealed class LeadershipDeferral(
     }
 
     // Nodes don't report whether they can execute. Leadership moves through the voters in the order of their IDs, so
-    // that two unfit nodes can't keep it between them. Voters that can't lead the dependent group come last.
+    // that two unfit nodes can't keep it between them. Voters that are silent, such as the failed leader before this
+    // one, or that can't lead the dependent group, come last.
     private void HandOverExecution(Instant now)
     {
         _deferredAt = now;
@@ -211,7 +216,8 @@ internal sealed class LeadershipDeferral(
             .Membership.Members.ToArray()
             .Select(static member => member.Id)
             .Where(id => id != core.Id && !core.IsMemberHalted(id))
-            .OrderBy(id => core.HostRank?.Invoke(id) == 0)
+            .OrderBy(id => core.RankAsSuccessor(id) == 0 && now - services.Peers.HeardAt(id) >= electionTimeout / 2)
+            .ThenBy(id => core.HostRank?.Invoke(id) == 0)
             .ThenBy(id => unchecked(id.Value - core.Id.Value));
         foreach (NodeId voter in voters)
         {

@@ -179,6 +179,7 @@ internal sealed class MemberReports
                     BlockingWork = vitals.BlockingWork.Length > 0 ? vitals.BlockingWork : machine.BlockingWork ?? "",
                     Damage = Either(vitals.Damage, machine.Damage, group),
                 };
+                vitals = ExtensionFacts.Loaded.Set(vitals, machine.LoadedExtensions);
             }
         }
 

@@ -43,6 +43,7 @@ internal static class ReportCommand
               changes                                                      the delay and cost of row changes
               databases                                                    many named databases
               vectors                                                      vector search against libSQL
+              sqlite-vec                                                   sqlite-vec against a local file
               core, log, wire, follower                                    consensus, disk, encoding, allocations
             """;
 
