@@ -123,8 +123,10 @@ internal sealed class AdministrationApi(
         lines.Add(failedCheck ?? "[+]leader ok");
         if (failedCheck is null)
         {
-            failedCheck =
-                obstacle is null && vitals.Database.Machine?.Extensions.Problem is null ? null : "[+]store not ready";
+            bool hasExtensions =
+                vitals.Database.Machine?.Extensions.Problem is null
+                && cluster.NamedDatabases.All(static each => !each.IsOpen || each.Machine.Extensions.Problem is null);
+            failedCheck = obstacle is null && hasExtensions ? null : "[+]store not ready";
             lines.Add(failedCheck ?? "[+]store ok");
         }
 

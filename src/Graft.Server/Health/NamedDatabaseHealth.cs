@@ -52,6 +52,11 @@ internal sealed class NamedDatabaseHealth(ClusterView cluster, TimeProvider time
             vitals = BackupRules.OldestTicks.Set(vitals, TimeWithoutBackup(oldest).Ticks);
         }
 
+        string extensions = string.Join(
+            ',',
+            open.SelectMany(static each => each.Machine.Extensions.Enabled.Labels).Distinct(StringComparer.Ordinal)
+        );
+        vitals = ExtensionFacts.EnabledInNamed.Set(vitals, extensions.Length > 0 ? extensions : null);
         return open.Aggregate(vitals, Add);
     }
 

@@ -166,6 +166,7 @@ internal sealed class NodeHealthCollector : IDisposable
             BackupAt = _named.BackupsOf(database).At,
             BlockingWork = database.Machine.Activity.FindBlockingWork() ?? "",
         };
+        vitals = ExtensionFacts.Loaded.Set(vitals, database.Machine.Extensions.Available);
         return DatabaseRules.MaxBytes.Set(vitals, database.Machine.State?.MaxBytes);
     }
 

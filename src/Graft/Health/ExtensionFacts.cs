@@ -11,6 +11,9 @@ internal static class ExtensionFacts
     /// <summary>The database's setting; absent if the database can't have extensions.</summary>
     internal static readonly Fact Enabled = new("extensions");
 
+    /// <summary>The extensions that any named database has enabled.</summary>
+    internal static readonly Fact EnabledInNamed = new("extensions-named");
+
     /// <summary>The loaded extensions that the node's configuration no longer lists.</summary>
     internal static readonly Fact Dropped = new("extensions-dropped");
 
@@ -19,7 +22,7 @@ internal static class ExtensionFacts
         Dropped
             .Text(vitals)
             ?.Split(',')
-            .Intersect((Enabled.Text(vitals) ?? "").Split(','), StringComparer.Ordinal)
+            .Intersect($"{Enabled.Text(vitals)},{EnabledInNamed.Text(vitals)}".Split(','), StringComparer.Ordinal)
             .FirstOrDefault()
             is { } lost
             ? $"the node would lack the extension {lost}, which the database uses"
