@@ -12,8 +12,9 @@ namespace Graft;
 /// <remarks>The <see cref="Applier"/> orders the calls and commits.</remarks>
 internal sealed class SystemApplier
 {
-    // A node keeps the cached responses of all its databases in memory.
-    private const long NamedAnswerBytesMax = 2 << 20;
+    // A node keeps the cached responses of all its databases in memory. Half of this limit must hold the largest
+    // retained result, which has 2 MiB of temporary tables that may be the only copy of deleted rows.
+    private const long NamedAnswerBytesMax = 8 << 20;
 
     private readonly MachineContext _context;
     private readonly IStateMachine _machine;

@@ -65,6 +65,20 @@ internal sealed class EffectsAppender(
     /// <summary>Returns the maximum size of a part of large effects.</summary>
     internal static int PartBytesMax(GroupSettings settings) => Math.Min(512 << 10, CommandBytesMaxOf(settings));
 
+    /// <summary>Returns whether a group's sessions have used up their part of the node's memory.</summary>
+    /// <remarks>An idle group is never pruned, so named databases divide that memory between them.</remarks>
+    internal static bool IsCacheFull(SessionTable sessions, GroupServices node)
+    {
+        long bytesMax = node.Memory.BytesMax;
+        if (sessions.Budget < SessionTable.AnswerBytesMax)
+        {
+            long share = bytesMax / Math.Max(1, node.Disk.Ledger.GroupCount);
+            bytesMax = Math.Clamp(share, sessions.Budget / 8, sessions.Budget);
+        }
+
+        return sessions.AnswerBytes >= bytesMax;
+    }
+
     // Even the smallest log accepts entries of twice this minimum.
     private static int CommandBytesMaxOf(GroupSettings settings) => Math.Max(settings.CommandBytesMax, 4 << 10);
 

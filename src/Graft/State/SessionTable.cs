@@ -41,7 +41,7 @@ internal sealed class SessionTable
     internal const long AnswerBytesMax = 64 << 20;
 
     /// <summary>The replicated limit in effect: <see cref="AnswerBytesMax"/>, or less for a named database.</summary>
-    internal long Budget { private get; set; } = AnswerBytesMax;
+    internal long Budget { get; set; } = AnswerBytesMax;
 
     /// <summary>
     /// The maximum size of a cached response, in bytes. This limits the responses added between two prunes to 256 MiB.
