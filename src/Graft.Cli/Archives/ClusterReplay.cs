@@ -20,6 +20,9 @@ internal sealed class ClusterReplay(
     Func<string, string> pathOf
 )
 {
+    // A database that is older than this, but not open in the archive, has probably lost writes.
+    private static readonly TimeSpan CreationMax = TimeSpan.FromMinutes(1);
+
     /// <returns>The databases, with the default one last.</returns>
     /// <exception cref="FailureException">A database can't be restored.</exception>
     internal async Task<List<RestoredDatabase>> WriteAsync(GroupSource main, CancellationToken cancellation)
@@ -38,6 +41,7 @@ internal sealed class ClusterReplay(
                 && !(CreatedAt(id) > point.Time)
                 && !(GroupNames.EpochOf(id) > main.Epoch?.Number)
             );
+        DateTimeOffset? end = point.Time ?? found.Histories.Max(static each => each.Time);
         List<RestoredDatabase> all = [];
         foreach (
             GroupId id in registry
@@ -47,7 +51,8 @@ internal sealed class ClusterReplay(
                 .OrderDescending()
         )
         {
-            string? name = registry.Named.FirstOrDefault(each => each.Id == id)?.Name;
+            NamedGroup? named = registry.Named.FirstOrDefault(each => each.Id == id);
+            string? name = named?.Name;
             string label = name ?? $"ID {id.Value}";
             if (name is null && GroupNames.EpochOf(id) < first.Epoch.Number)
             {
@@ -55,7 +60,8 @@ internal sealed class ClusterReplay(
             }
             else if (!allowsOlder || found.Histories.Any(each => each.Group == id && each.Restorable.Count > 0))
             {
-                Keep(await ReplayAsync(id, label), label, all);
+                bool isYoung = end - (named?.CreatedAt ?? CreatedAt(id)) <= CreationMax;
+                Keep(await ReplayAsync(id, label), label, isYoung, all);
             }
             else
             {
@@ -63,7 +69,14 @@ internal sealed class ClusterReplay(
             }
         }
 
-        return [.. all.OrderBy(static each => each.State!.Name, StringComparer.Ordinal), first];
+        all = [.. all.OrderBy(static each => each.State!.Name, StringComparer.Ordinal), first];
+        if (all.FindAll(static each => each.IsEnd) is [_, ..] ended)
+        {
+            string names = string.Join(", ", ended.Select(static each => each.State?.Name ?? DatabaseNames.Default));
+            run.Warn($"the archive ends before the requested time for {names}; any later writes are not included");
+        }
+
+        return all;
 
         DateTimeOffset? CreatedAt(GroupId id) =>
             markers.GetValueOrDefault(id)?.CreatedAt
@@ -125,7 +138,7 @@ internal sealed class ClusterReplay(
     }
 
     // The databases arrive newest first, so a name that was reused belongs to its last creation.
-    private void Keep(RestoredDatabase restored, string label, List<RestoredDatabase> kept)
+    private void Keep(RestoredDatabase restored, string label, bool isYoung, List<RestoredDatabase> kept)
     {
         if (
             restored.State is { IsRetired: false, Name: var name }
@@ -140,6 +153,17 @@ internal sealed class ClusterReplay(
         }
 
         File.Delete(restored.Database.Path);
+        if (restored.State is null && !isYoung && !allowsOlder)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"database {label}: the archive has its creation, but no data")
+                {
+                    Outcome = Outcome.NotApplied,
+                    Hints = ["add --allow-older to restore only the other databases"],
+                }
+            );
+        }
+
         run.Warn($"omitting the database {label}, which was being {(restored.State is null ? "created" : "dropped")}");
     }
 }

@@ -44,9 +44,22 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     }
 
     /// <summary>Reads and verifies the output of <c>graft backup --all</c>. The default database comes last.</summary>
-    /// <exception cref="FailureException">The directory has no databases, or one is unusable.</exception>
+    /// <exception cref="FailureException">The directory is incomplete, or a database is unusable.</exception>
     internal static List<RestoreItem> ReadDirectory(string directory, string? library)
     {
+        string omitted = System.IO.Path.Join(directory, DatabaseDirectory.OmittedFile);
+        if (File.Exists(omitted))
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"the backup '{directory}' lacks some databases")
+                {
+                    Facts = [.. File.ReadLines(omitted)],
+                    Outcome = Outcome.NotApplied,
+                    Hints = [$"to restore only the others, delete {ShellWord.Of(omitted)}"],
+                }
+            );
+        }
+
         List<RestoreItem> items = [];
         foreach (
             string path in Directory

@@ -22,7 +22,7 @@ internal static class ClusterBackup
             }
         }
 
-        await directory.CompleteAsync(run);
+        await directory.CompleteAsync(run, omitted);
         foreach ((Invocation selected, Backup backup) in stored)
         {
             using var http = new NodeHttp(selected, [backup.Node]);

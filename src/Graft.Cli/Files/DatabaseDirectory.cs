@@ -7,6 +7,9 @@ internal sealed class DatabaseDirectory : IDisposable
 {
     internal const string Extension = ".db";
 
+    /// <summary>The file that lists the databases that a backup lacks. Absent if there are none.</summary>
+    internal const string OmittedFile = "omitted.txt";
+
     private readonly string _path;
     private readonly ScratchDirectory _scratch;
     private readonly string _partial;
@@ -37,10 +40,15 @@ internal sealed class DatabaseDirectory : IDisposable
         _files.Add((name, file with { Path = Path.Join(_path, name + Extension) }, index));
 
     /// <summary>Gives the directory its name, and prints the contents.</summary>
-    internal async Task CompleteAsync(Invocation run)
+    internal async Task CompleteAsync(Invocation run, IReadOnlyList<string>? omitted = null)
     {
         try
         {
+            if (omitted is [_, ..])
+            {
+                WriteOmitted(omitted);
+            }
+
             Directory.Move(_partial, _path);
             FileSync.FlushName(_path);
         }
@@ -56,6 +64,15 @@ internal sealed class DatabaseDirectory : IDisposable
             : run.IsQuiet ? ""
             : string.Concat(_files.Select(static each => $"{each.File.Path}  {each.File.Summary}\n"))
         );
+    }
+
+    private void WriteOmitted(IReadOnlyList<string> omitted)
+    {
+        string path = Path.Join(_partial, OmittedFile);
+        File.WriteAllLines(path, omitted);
+        using FileStream file = File.OpenWrite(path);
+        FileSync.Flush(file);
+        FileSync.FlushName(path);
     }
 
     private string ToJson() => JsonText.OfKind("DatabaseFiles", json =>

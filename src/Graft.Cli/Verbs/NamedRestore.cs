@@ -164,6 +164,10 @@ internal sealed class NamedRestore(
                 name => scratch.PathOf(name + DatabaseDirectory.Extension),
                 cancellation
             );
+        if (!items.Exists(static each => each.IsDefault))
+        {
+            run.Warn($"omitting the default database, which '{given}' doesn't contain");
+        }
 
         // The default database comes last, because a repeated restore recognizes the new cluster by it.
         foreach (RestoreItem item in await PlanAsync(run, connection, items, present, cancellation) ?? [])

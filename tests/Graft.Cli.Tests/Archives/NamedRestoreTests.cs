@@ -177,6 +177,18 @@ public sealed class NamedRestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task A_backup_that_lacks_a_database_is_not_restored_as_a_complete_one()
+    {
+        string path = _scratch.PathOf("partial");
+        using var directory = new DatabaseDirectory(path);
+
+        await directory.CompleteAsync(GraftProgram.Read(["sql"], new TestTerminal().Terminal), ["shop: no quorum"]);
+
+        FailureException refused = Assert.Throws<FailureException>(() => RestoreItem.ReadDirectory(path, null));
+        Assert.Equal("shop: no quorum", Assert.Single(refused.Failure.Facts));
+    }
+
+    [Fact]
     public async Task The_archive_commands_act_on_the_selected_database()
     {
         await using GraftServer server = await StartAsync("node", _archive);
