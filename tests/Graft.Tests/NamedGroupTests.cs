@@ -181,6 +181,20 @@ public sealed class NamedGroupTests
     public void Deleted_groups_leave_nothing_in_memory_or_on_disk() => Churn(100);
 
     [Fact]
+    public void A_node_that_missed_the_first_creation_does_not_conclude_that_there_is_none() =>
+        Play(async world =>
+        {
+            Assert.False(await world.Nodes["c"].Members.MayHaveNamedGroupsAsync(default, Token));
+            await world.StopAsync("c");
+            await CreateAsync(world.Nodes["b"], "shop");
+            await CompactAsync(world);
+
+            GraftNode back = await world.StartAsync("c", "a");
+
+            Assert.True(await back.Members.MayHaveNamedGroupsAsync(default, Token));
+        });
+
+    [Fact]
     [Trait("Tier", "All")]
     [Trait("Tier", "Long")]
     public void Ten_thousand_deleted_groups_leave_nothing_in_memory_or_on_disk() => Churn(10_000);

@@ -10,14 +10,14 @@ internal sealed class ServerMembers(GraftNode node)
     internal async Task<MembersPlan> PlanAsync(MembersRequest request, RequestContext exchange)
     {
         MembersPlan plan = await node.Group().Roster.PlanAsync(request, exchange.Timeout, exchange.Aborted);
-        return !plan.IsRefused && await HasDatabasesAsync(exchange.Aborted)
+        return !plan.IsRefused && await HasDatabasesAsync(exchange)
             ? await node.Members.CompletePlanAsync(plan, exchange.Timeout, exchange.Aborted)
             : plan;
     }
 
     internal async Task<MembersChanged> ChangeAsync(MembersRequest request, RequestContext exchange)
     {
-        if (!await HasDatabasesAsync(exchange.Aborted))
+        if (!await HasDatabasesAsync(exchange))
         {
             return await node.Group().Roster.ChangeWithoutAuditAsync(request, exchange.Timeout, exchange.Aborted);
         }
@@ -36,13 +36,14 @@ internal sealed class ServerMembers(GraftNode node)
     }
 
     // This node may not have applied the first creation yet.
-    private async Task<bool> HasDatabasesAsync(CancellationToken cancellation)
+    private async Task<bool> HasDatabasesAsync(RequestContext exchange)
     {
         try
         {
             if (!node.Runtime.HostsNamedGroups && node.Group().Leader is not null)
             {
-                await node.NamedGroups.CatchUpAsync(CatchUpTimeout, cancellation);
+                await node.NamedGroups.CatchUpAsync(CatchUpTimeout, exchange.Aborted);
+                return node.Runtime.HostsNamedGroups;
             }
         }
         catch (GraftException)
@@ -50,6 +51,6 @@ internal sealed class ServerMembers(GraftNode node)
             // Members must remain replaceable through a witness or a halted node, which serve no reads.
         }
 
-        return node.Runtime.HostsNamedGroups;
+        return await node.Members.MayHaveNamedGroupsAsync(exchange.Timeout, exchange.Aborted);
     }
 }

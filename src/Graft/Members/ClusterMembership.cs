@@ -47,6 +47,44 @@ internal sealed class ClusterMembership(
     internal NodeVitals Describe(NodeVitals vitals) =>
         Pending is { Length: > 0 } pending ? GroupRules.PendingChange.Set(vitals, pending) : vitals;
 
+    /// <summary>Returns whether the cluster may have named groups, even if this node is far behind.</summary>
+    /// <exception cref="RejectedException">The default group has no leader.</exception>
+    internal async Task<bool> MayHaveNamedGroupsAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        if (runtime.HostsNamedGroups)
+        {
+            return true;
+        }
+
+        timeout = timeout > TimeSpan.Zero ? timeout : requests.DefaultTimeout;
+        MembersView view = await _routes.RosterOf(GroupRegistry.First).ListAsync(timeout, cancellation);
+        if (view.Leader == Self)
+        {
+            return runtime.HostsNamedGroups;
+        }
+
+        try
+        {
+            CallReply reply = await endpoint.CallAsync(
+                view.Leader,
+                CallMethod.ListKnownGroups,
+                GroupRegistry.First,
+                default,
+                ClusterRoutes.QueryTimeout,
+                hops: 0,
+                cancellation
+            );
+            return reply.Status != ReplyStatus.Done
+                || GroupList.TryRead(reply.Body.Span) is not { } groups
+                || groups.Any(GroupNames.IsAssigned);
+        }
+        catch (CallException)
+        {
+            // A change of all groups is also correct if there is only one.
+            return true;
+        }
+    }
+
     /// <summary>Changes the members of all groups, from any node.</summary>
     /// <exception cref="RejectedException">No group was changed.</exception>
     /// <exception cref="UnknownOutcomeException">The change is not complete, or may not be.</exception>

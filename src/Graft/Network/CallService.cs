@@ -43,6 +43,9 @@ internal sealed class CallService(
         init;
     }
 
+    /// <summary>Returns whether the cluster may have named groups that this node doesn't know of yet.</summary>
+    internal required Func<TimeSpan, CancellationToken, Task<bool>> MayHaveNamedGroups { private get; init; }
+
     /// <summary>Serves <see cref="CallMethod.Profile"/>.</summary>
     internal required Func<GroupActor, MemberProfile> Profile { private get; init; }
 
@@ -108,7 +111,7 @@ internal sealed class CallService(
                 CallMethod.Write => await WriteAsync(group, request, clientGuard, cancellation),
                 CallMethod.Read => await ReadAsync(group, request, clientGuard, cancellation),
                 CallMethod.Describe => await DescribeAsync(group, request),
-                CallMethod.ChangeMembers when FindClusterChange(request) is { } all => Changed(
+                CallMethod.ChangeMembers when await FindClusterChangeAsync(request, cancellation) is { } all => Changed(
                     await ChangeAllGroups(all, request.Remaining, cancellation)
                 ),
                 CallMethod.ChangeMembers or CallMethod.PlanMembers or CallMethod.ListMembers => Done(
@@ -229,11 +232,11 @@ internal sealed class CallService(
         };
 
     // Named groups are stored on all members, so a client's change of the default group applies to them too.
-    private MembersRequest? FindClusterChange(CallRequest request) =>
+    private async Task<MembersRequest?> FindClusterChangeAsync(CallRequest request, CancellationToken cancellation) =>
         request.Caller.Node is null
         && request.Group == GroupRegistry.First
-        && runtime.HostsNamedGroups
         && MembersRequest.TryRead(request.Body.Span) is { AllGroups: false } change
+        && (runtime.HostsNamedGroups || (ManagesGroups && await MayHaveNamedGroups(request.Remaining, cancellation)))
             ? change
             : null;
 

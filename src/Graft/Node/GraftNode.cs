@@ -538,6 +538,7 @@ public sealed partial class GraftNode : IAsyncDisposable
                 YieldLeadership = _priorities.YieldAsync,
                 RelayVitals = _reports.RelayAsync,
                 ChangeAllGroups = Members.ChangeAsync,
+                MayHaveNamedGroups = Members.MayHaveNamedGroupsAsync,
                 Router = _router,
                 ManagesGroups = _managesGroups,
                 Backups = _options.HasDatabaseBackup

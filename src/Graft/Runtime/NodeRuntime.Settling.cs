@@ -55,7 +55,8 @@ internal sealed partial class NodeRuntime
         return _catalog.ListCreated(new LogIndex(ulong.MaxValue));
     }
 
-    internal bool HostsNamedGroups => Array.Exists(AllGroups(), static group => GroupNames.IsAssigned(group.Id));
+    internal bool HostsNamedGroups =>
+        Registry.All.Count > 0 || Array.Exists(AllGroups(), static group => GroupNames.IsAssigned(group.Id));
 
     /// <summary>
     /// Returns the groups other than the default one that this node knows of, in order. Includes the groups that this
