@@ -195,6 +195,18 @@ public sealed class NamedGroupTests
         });
 
     [Fact]
+    public void A_new_group_lists_the_addresses_of_its_members_at_once() =>
+        Play(async world =>
+        {
+            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
+            GroupId id = await CreateAsync(world.Nodes["a"], "shop");
+
+            MembersView view = await world.Nodes["a"].Group(id).Roster.ListAsync(default, Token);
+
+            Assert.All(view.Members, static member => Assert.NotEmpty(member.Address));
+        });
+
+    [Fact]
     [Trait("Tier", "All")]
     [Trait("Tier", "Long")]
     public void Ten_thousand_deleted_groups_leave_nothing_in_memory_or_on_disk() => Churn(10_000);

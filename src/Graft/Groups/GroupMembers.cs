@@ -357,7 +357,9 @@ internal sealed class GroupMembers(
 
     private MemberView ViewOf(MemberStatus seen)
     {
-        (string name, string address) = NodeAddress.Divide(_addresses.GetValueOrDefault(seen.Member.Id, ""));
+        // Clients use a named group at once, before its members have announced themselves in it.
+        string? known = GroupNames.IsAssigned(id) ? services.Names?.FindAnnounced(seen.Member.Id) : null;
+        (string name, string address) = NodeAddress.Divide(_addresses.GetValueOrDefault(seen.Member.Id, known ?? ""));
         return new MemberView
         {
             Member = seen.Member,
