@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Runtime.ExceptionServices;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Storage;
@@ -37,7 +36,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     private readonly NodeId _node;
     private readonly Lock _gate = new();
     private readonly Dictionary<GroupId, GroupUpkeep> _upkeep = [];
-    private readonly FailureTracker[] _failures = [new(), new(), new(), new(), new(), new()];
+    private readonly FailureTracker[] _failures = [new(), new(), new(), new(), new(), new(), new()];
     private readonly CancellationTokenSource _ending = new();
     private readonly Task[] _loops;
     private ImmutableDictionary<GroupId, GroupSender> _senders = ImmutableDictionary<GroupId, GroupSender>.Empty;
@@ -212,40 +211,6 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 or StorageFailedException
                 or NotSupportedException;
 
-    // One group's failure must not stop the work for the others, so it is thrown at the end.
-    private static async Task ForEachAsync(IEnumerable<IArchivedGroup> groups, Func<IArchivedGroup, Task> work)
-    {
-        (Exception? failure, Exception? unavailable, bool hasWorked) = (null, null, false);
-        foreach (IArchivedGroup group in groups)
-        {
-            try
-            {
-                await work(group);
-                hasWorked = true;
-            }
-            catch (GraftException exception)
-            {
-                unavailable = exception;
-            }
-            catch (Exception exception)
-                when (exception
-                        is not (
-                            OperationCanceledException
-                            or ArchiveConflictException
-                            or ArchiveException { IsOfObject: false }
-                        )
-                )
-            {
-                failure ??= exception;
-            }
-        }
-
-        if ((failure ?? (hasWorked ? null : unavailable)) is { } thrown)
-        {
-            ExceptionDispatchInfo.Throw(thrown);
-        }
-    }
-
     private async Task<T> RunRequestAsync<T>(Func<CancellationToken, Task<T>> work, CancellationToken cancellation)
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
@@ -338,7 +303,17 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     private async Task<TimeSpan> SendAsync(CancellationToken cancellation)
     {
         DateTimeOffset begun = _time.GetUtcNow();
-        await UpdateSendersAsync(cancellation);
+
+        // Tracked separately, because this loop's backoff would delay the tails of the other groups.
+        if (await UpdateSendersAsync(cancellation) is { } failure)
+        {
+            _failures[6].Fail(failure.Message, begun);
+        }
+        else
+        {
+            _failures[6].Succeed();
+        }
+
         bool isWaiting = false;
         bool hasMore = await _tails.SendAsync(
             [.. _senders.Values],
@@ -353,7 +328,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         return hasMore ? TimeSpan.Zero : Interval;
     }
 
-    private Task UpdateSendersAsync(CancellationToken cancellation)
+    private Task<Exception?> UpdateSendersAsync(CancellationToken cancellation)
     {
         long begun = _time.GetTimestamp();
         IArchivedGroup[] leading = [.. _groups().Where(static group => group.IsLeader)];
@@ -361,7 +336,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             .Where(group => FindSender(group) is not null)
             .Select(static group => group.Id);
         Volatile.Write(ref _senders, _senders.RemoveRange(_senders.Keys.Except(kept)));
-        return ForEachAsync(leading.OrderBy(group => UpkeepOf(group).LastBegin), async group =>
+        return GroupRound.TryRunAsync(leading.OrderBy(group => UpkeepOf(group).LastBegin), async group =>
         {
             // After a failover, the groups that are ready must not wait for hundreds of others.
             GroupUpkeep upkeep = UpkeepOf(group);
@@ -416,7 +391,8 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     {
         ImmutableDictionary<GroupId, GroupSender> senders = Volatile.Read(ref _senders);
         bool hasManyRuns = senders.Values.Sum(static sender => sender.Progress.Runs) > UnsealedRunsMax;
-        await ForEachAsync(_groups().Where(group => senders.ContainsKey(group.Id)), async group =>
+        IEnumerable<IArchivedGroup> sending = _groups().Where(group => senders.ContainsKey(group.Id));
+        Exception? failure = await GroupRound.TryRunAsync(sending, async group =>
         {
             GroupSender sender = senders[group.Id];
             for (bool isEarly = hasManyRuns; isEarly || sender.Progress.IsSealDue(_time.GetUtcNow()); isEarly = false)
@@ -435,17 +411,18 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             );
         }
 
-        await ForEachAsync(_groups(), group =>
+        await GroupRound.RunAsync(_groups(), group =>
             group.IsLeader && FindSender(group) is { } sender
                 ? UpkeepOf(group).Heartbeats.PollAsync(sender, cancellation)
                 : Task.CompletedTask
         );
+        GroupRound.ThrowIfFailed(failure);
         return Interval;
     }
 
     private async Task<TimeSpan> MaintainAsync(CancellationToken cancellation)
     {
-        await ForEachAsync(_groups(), group => UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation));
+        await GroupRound.RunAsync(_groups(), group => UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation));
         return MaintenanceInterval;
     }
 
@@ -457,14 +434,14 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             ReleaseDeleted(databases);
         }
 
-        await ForEachAsync(_groups(), group => UpkeepOf(group).Verifier.PollAsync(cancellation));
+        await GroupRound.RunAsync(_groups(), group => UpkeepOf(group).Verifier.PollAsync(cancellation));
         return Interval;
     }
 
     private async Task<TimeSpan> RepairAsync(CancellationToken cancellation)
     {
         // A sender exists only after the archive was compared with the log, so a copied cluster repairs nothing.
-        await ForEachAsync(_groups(), group =>
+        await GroupRound.RunAsync(_groups(), group =>
             UpkeepOf(group)
                 .RepairAsync(
                     mayRepair: group.IsLeader && Volatile.Read(ref _senders).ContainsKey(group.Id),

@@ -126,6 +126,29 @@ public sealed class NamedDatabaseTests : IDisposable
         );
 
     [Fact]
+    public void A_store_that_fails_for_one_database_still_gets_the_writes_of_the_others() =>
+        Play(
+            async (world, cluster) =>
+            {
+                ArchivedCluster shop = cluster.Create("shop", 1);
+                await world.DelayAsync(TimeSpan.FromSeconds(30));
+                string broken = ObjectName.OfGroup(Sample.Cluster, cluster.Create("broken", 1).Id);
+                _store.Before = (_, name) =>
+                {
+                    if (name.StartsWith(broken, StringComparison.Ordinal))
+                    {
+                        throw new ArchiveException(ArchiveError.Failed, "Access denied.");
+                    }
+                };
+
+                shop.Write();
+                await world.DelayAsync(TimeSpan.FromSeconds(5));
+
+                await ExpectRestorableAsync(shop);
+            }
+        );
+
+    [Fact]
     [Trait("Tier", "All")]
     [Trait("Tier", "Long")]
     public void A_mixed_tail_is_deleted_only_when_every_database_can_do_without_it() =>
