@@ -16,8 +16,14 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     /// <summary>Plans the restore of the archived metadata; null for a backup file.</summary>
     internal Func<RestoreTarget, CancellationToken, Task<MetadataRestore>>? PlanAsync { get; private init; }
 
-    /// <summary>Whether this restore, or an interrupted run of it, has created the target.</summary>
+    /// <summary>Whether this restore, or an interrupted one, has created the target.</summary>
     internal bool IsCreated { get; init; }
+
+    /// <summary>Whether the interrupted restore had other data, and may have left another owner's accounts.</summary>
+    internal bool FollowsOther { get; init; }
+
+    /// <summary>The archived size limit; zero for none.</summary>
+    internal long MaxBytes => Archived?.State?.MaxBytes ?? 0;
 
     internal bool IsDefault => DatabaseNames.IsDefault(Name);
 

@@ -56,20 +56,22 @@ internal static class DatabaseCalls
             }
         );
 
-    /// <summary>Creates a database, and waits until it is open. A repeated request ID succeeds again.</summary>
+    /// <summary>Creates a database, and waits until it is open.</summary>
+    /// <remarks>A restore passes its request ID, with which a repetition succeeds again.</remarks>
     internal static async Task<DatabaseInfo> CreateAsync(
         Invocation run,
         string name,
         long? maxBytes,
         CancellationToken cancellation,
-        string? request = null
+        string? restore = null
     )
     {
         string body = JsonText.Of(json =>
         {
             json.WriteStartObject();
             json.WriteString("name", name);
-            json.WriteString("request_id", request ?? Guid.NewGuid().ToString());
+            json.WriteString("request_id", restore ?? Guid.NewGuid().ToString());
+            json.WriteBoolean("restoring", restore is not null);
             if (maxBytes > 0)
             {
                 json.WriteNumber("max_size", maxBytes.Value);
@@ -81,11 +83,19 @@ internal static class DatabaseCalls
         return new DatabaseInfo(
             created.GetProperty("name").GetString()!,
             IdOf(created),
-            DatabasePhase.Open,
+            restore is null ? DatabasePhase.Open : DatabasePhase.Restoring,
             0,
             0,
             maxBytes ?? 0
         );
+    }
+
+    /// <summary>Posts a setting of the selected database.</summary>
+    internal static async Task SetAsync(Invocation run, string body, CancellationToken cancellation)
+    {
+        using var http = new NodeHttp(run, run.Seeds.Addresses);
+        var call = new JsonCall(run, run.WriteTimeout, "graft database list");
+        await call.SendAsync(http, HttpMethod.Post, "api/v1/settings", body, cancellation);
     }
 
     /// <summary>Drops a database by ID, so that a retry can't drop a later one of the same name.</summary>

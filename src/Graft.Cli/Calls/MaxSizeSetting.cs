@@ -22,26 +22,13 @@ internal static class MaxSizeSetting
             throw Failure.Usage($"{Key} applies only to a named database; select one with --database");
         }
 
-        await WriteAsync(run, bytes, cancellation);
+        string body = string.Create(CultureInfo.InvariantCulture, $$"""{"max_size":{{bytes}}}""");
+        await DatabaseCalls.SetAsync(run, body, cancellation);
         await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("ClusterSettingChanged", json =>
                 {
                     json.WriteString("name", Key);
                     json.WriteString("value", Format(bytes));
                 }) : $"{Key}: {Format(bytes)}\n");
         return 0;
-    }
-
-    /// <summary>Sets the selected database's limit. Zero removes it.</summary>
-    internal static async Task WriteAsync(Invocation run, long bytes, CancellationToken cancellation)
-    {
-        using var http = new NodeHttp(run, run.Seeds.Addresses);
-        string body = string.Create(CultureInfo.InvariantCulture, $$"""{"max_size":{{bytes}}}""");
-        await new JsonCall(run, run.WriteTimeout, "graft database list").SendAsync(
-            http,
-            HttpMethod.Post,
-            "api/v1/settings",
-            body,
-            cancellation
-        );
     }
 }

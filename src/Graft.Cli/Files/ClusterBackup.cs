@@ -18,6 +18,11 @@ internal static class ClusterBackup
             }
             else if (database.Phase != DatabasePhase.Dropping)
             {
+                if (database.Phase == DatabasePhase.Restoring)
+                {
+                    run.Warn($"the restore of {database.Name} is unfinished, so its backup may lack data");
+                }
+
                 await FetchAsync(database);
             }
         }

@@ -13,12 +13,6 @@ internal sealed class NamedRestore(
     Func<Invocation, string, RestoreItem?, CancellationToken, Task<string>> replace
 )
 {
-    /// <summary>
-    /// The size limit of a database from its creation until its restore is complete. Tables don't prove completion,
-    /// because an application may create them. The real limit could also be below the size of the data.
-    /// </summary>
-    internal const long UnfinishedLimit = (1L << 42) - 4096;
-
     private readonly Option<bool> _all = new("--all")
     {
         Description = "Restore all databases of an archive, or of a directory from graft backup --all",
@@ -78,10 +72,13 @@ internal sealed class NamedRestore(
         using OpenArchive open = archive.Open(run, given);
         RestoreItem item = await archive.ReadOneAsync(run, open, scratch.PathOf("archived.db"), cancellation);
         item = item with { Name = DatabaseNames.Normalize(name ?? run.Database ?? item.Name) };
-        if (
-            Find(present, item) is { } target
-            && (target.MaxBytes != UnfinishedLimit || run.Typed.GetValue(flags.DryRun))
-        )
+        DatabaseInfo? target = Find(present, item);
+        if (target is { Phase: DatabasePhase.Restoring } && !run.Typed.GetValue(flags.DryRun))
+        {
+            item = item with { FollowsOther = !await IsOwnAsync(root, item, cancellation) };
+            await run.Terminal.Out.WriteAsync(await FinishAsync(run.ForGroup(target.Id), given, item, cancellation));
+        }
+        else if (target is { Phase: not DatabasePhase.Creating })
         {
             await run.Terminal.Out.WriteAsync(await replace(run.ForGroup(target.Id), given, item, cancellation));
         }
@@ -97,13 +94,22 @@ internal sealed class NamedRestore(
         present.FirstOrDefault(each => each.Name == item.Name && each.Phase != DatabasePhase.Dropping);
 
     // Repeating the creation changes nothing, and succeeds only with the same request ID.
-    private static async Task ThrowIfForeignAsync(Invocation run, RestoreItem item, CancellationToken cancellation)
+    private static async Task<bool> IsOwnAsync(Invocation run, RestoreItem item, CancellationToken cancellation)
     {
         try
         {
-            await DatabaseCalls.CreateAsync(run, item.Name, UnfinishedLimit, cancellation, item.Request);
+            await DatabaseCalls.CreateAsync(run, item.Name, item.MaxBytes, cancellation, item.Request);
+            return true;
         }
         catch (FailureException failed) when (failed.Failure.Code == FailureCode.Refused)
+        {
+            return false;
+        }
+    }
+
+    private static async Task ThrowIfForeignAsync(Invocation run, RestoreItem item, CancellationToken cancellation)
+    {
+        if (!await IsOwnAsync(run, item, cancellation))
         {
             throw new FailureException(
                 new Failure(FailureCode.Refused, $"the cluster already has a database '{item.Name}'")
@@ -232,7 +238,7 @@ internal sealed class NamedRestore(
         }
 
         List<RestoreItem> remaining = items.FindAll(each =>
-            each.IsDefault || Find(present, each) is null or { MaxBytes: UnfinishedLimit }
+            each.IsDefault || Find(present, each) is not { Phase: DatabasePhase.Open }
         );
         RestoreSpace space = await RestoreSpace.CheckAsync(
             run,
@@ -292,13 +298,18 @@ internal sealed class NamedRestore(
         DatabaseInfo created = await DatabaseCalls.CreateAsync(
             run,
             item.Name,
-            UnfinishedLimit,
+            item.MaxBytes,
             cancellation,
             item.Request
         );
-        run = run.ForGroup(created.Id);
+        return await FinishAsync(run.ForGroup(created.Id), given, item, cancellation);
+    }
+
+    // Only the state proves completion, because an application may create tables before the load.
+    private async Task<string> FinishAsync(Invocation run, string given, RestoreItem item, CancellationToken cancellation)
+    {
         string result = await replace(run, given, item with { IsCreated = true }, cancellation);
-        await MaxSizeSetting.WriteAsync(run, item.Archived?.State?.MaxBytes ?? 0, cancellation);
+        await DatabaseCalls.SetAsync(run, """{"restoring":false}""", cancellation);
         return result;
     }
 }

@@ -177,7 +177,8 @@ internal static class RestoreVerb
 
                 // The name may have a new owner by now.
                 isOther =
-                    item is { IsCreated: false, Archived: { } archived }
+                    item is { Archived: { } archived }
+                    && (!item.IsCreated || item.FollowsOther)
                     && (!item.IsDefault || archived.State is not null)
                     && target.OriginOf(archived.Source) != target.Cluster;
             }

@@ -77,7 +77,7 @@ internal sealed class DatabasesApi(ClusterView cluster)
 
     private async Task CreateAsync(RequestContext exchange)
     {
-        (string? name, long maxBytes, Guid request) = (null, 0, Guid.Empty);
+        (string? name, long maxBytes, Guid request, bool isRestoring) = (null, 0, Guid.Empty, false);
         foreach (JsonProperty field in await ReadFieldsAsync(exchange))
         {
             switch (field.Name, field.Value.ValueKind)
@@ -88,12 +88,15 @@ internal sealed class DatabasesApi(ClusterView cluster)
                 case ("request_id", JsonValueKind.String):
                     request = RequestOf(Encoding.UTF8.GetBytes(field.Value.GetString()!));
                     break;
+                case ("restoring", JsonValueKind.True or JsonValueKind.False):
+                    isRestoring = field.Value.GetBoolean();
+                    break;
                 case ("max_size", _):
                     maxBytes = SizeOf(field);
                     break;
                 default:
                     throw new RequestRefusedException(
-                        $"unknown or invalid field '{field.Name}'; expected name, max_size or request_id"
+                        $"unknown or invalid field '{field.Name}'; expected name, max_size, request_id or restoring"
                     );
             }
         }
@@ -102,7 +105,8 @@ internal sealed class DatabasesApi(ClusterView cluster)
             exchange,
             name ?? throw new RequestRefusedException("the request body must have a name, as in {\"name\":\"shop\"}"),
             maxBytes,
-            request
+            request,
+            isRestoring
         );
     }
 
@@ -124,7 +128,7 @@ internal sealed class DatabasesApi(ClusterView cluster)
 
         try
         {
-            await CreateAsync(exchange, name, maxBytes, Guid.Empty);
+            await CreateAsync(exchange, name, maxBytes, Guid.Empty, isRestoring: false);
         }
         catch (DatabaseException exists) when (exists.Error == DatabaseError.Exists)
         {
@@ -133,12 +137,12 @@ internal sealed class DatabasesApi(ClusterView cluster)
         }
     }
 
-    private Task CreateAsync(RequestContext exchange, string name, long maxBytes, Guid request)
+    private Task CreateAsync(RequestContext exchange, string name, long maxBytes, Guid request, bool isRestoring)
     {
         exchange.AuditAction = $"create database {LogText.Quote(name)}";
         return FinishAsync(
             exchange,
-            Lifecycle.CreateAsync(name, maxBytes, request, exchange.Timeout, exchange.Aborted)
+            Lifecycle.CreateAsync(name, maxBytes, request, exchange.Timeout, exchange.Aborted, isRestoring)
         );
     }
 

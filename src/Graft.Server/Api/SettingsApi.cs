@@ -11,6 +11,7 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
     private const string DropTableCascade = "drop_table_cascade";
     private const string Changes = "changes";
     private const string MaxSize = "max_size";
+    private const string Restoring = "restoring";
 
     /// <summary>Returns the value of each <see cref="ClusterSetting"/>; null if they are unsupported.</summary>
     internal static JsonObject? Describe(ClusterSettings? settings) =>
@@ -35,6 +36,11 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
                 ["type"] = new JsonArray("integer", "string"),
                 ["description"] =
                     "A named database's size limit in bytes, or a size such as 5GiB. 0 removes the limit.",
+            };
+            properties[Restoring] = new JsonObject
+            {
+                ["type"] = "boolean",
+                ["description"] = "Only false is accepted. It marks the restore of a named database as complete.",
             };
             properties[ExtensionList.Key] = new JsonObject
             {
@@ -65,7 +71,14 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
 
         if (members is [{ Name: MaxSize } limit])
         {
-            await SetMaxSizeAsync(exchange, DatabasesApi.SizeOf(limit));
+            var resize = new DatabaseChange(DatabaseChangeKind.Resize, MaxBytes: DatabasesApi.SizeOf(limit));
+            await ChangeDatabaseAsync(exchange, resize, MaxSize, resize.MaxBytes);
+            return;
+        }
+
+        if (members is [{ Name: Restoring, Value.ValueKind: JsonValueKind.False }])
+        {
+            await ChangeDatabaseAsync(exchange, new DatabaseChange(DatabaseChangeKind.EndRestore), Restoring, false);
             return;
         }
 
@@ -139,18 +152,13 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
         );
     }
 
-    private Task SetMaxSizeAsync(RequestContext exchange, long bytes) =>
+    private Task ChangeDatabaseAsync(RequestContext exchange, DatabaseChange change, string name, JsonNode value) =>
         cluster.NamedGroup is null
             ? throw new RequestRefusedException(
                 StatusCodes.Status409Conflict,
-                $"{MaxSize} applies only to a named database; select one"
+                $"{name} applies only to a named database; select one"
             )
-            : WriteAsync(
-                exchange,
-                new DatabaseChange(DatabaseChangeKind.Resize, MaxBytes: bytes).Encode(),
-                MaxSize,
-                bytes
-            );
+            : WriteAsync(exchange, change.Encode(), name, value);
 
     private async Task SetAsync(RequestContext exchange, ClusterSetting setting, JsonElement json)
     {

@@ -15,7 +15,7 @@ internal sealed class NamedDatabaseHealth(ClusterView cluster, TimeProvider time
 
     private readonly ConditionalWeakTable<SqliteStateMachine, LastBackupFile> _backups = [];
 
-    // When each unfinished creation or drop was first seen. The dictionary is replaced, and never changed.
+    // When each unfinished creation, restore or drop was first seen. The dictionary is replaced, and never changed.
     private volatile Dictionary<(GroupId, DatabasePhase), long> _unfinished = [];
 
     /// <summary>Returns a database's record, which is in its directory and is deleted with it.</summary>
@@ -107,7 +107,7 @@ internal sealed class NamedDatabaseHealth(ClusterView cluster, TimeProvider time
     {
         DatabaseInfo[] unfinished =
         [
-            .. all.Where(static each => each.Phase is DatabasePhase.Creating or DatabasePhase.Dropping),
+            .. all.Where(static each => each.Phase is DatabasePhase.Creating or DatabasePhase.Restoring or DatabasePhase.Dropping),
         ];
         Dictionary<(GroupId, DatabasePhase), long> since = _unfinished = unfinished.ToDictionary(
             static each => (each.Id, each.Phase),

@@ -10,7 +10,7 @@ internal readonly record struct DatabaseChange(DatabaseChangeKind Kind, string N
     {
         var reader = new SqlByteReader(body);
         var change = new DatabaseChange(
-            (DatabaseChangeKind)reader.ReadNumber("a change of a database", 1, (long)DatabaseChangeKind.Retire),
+            (DatabaseChangeKind)reader.ReadNumber("a change of a database", 1, (long)DatabaseChangeKind.EndRestore),
             reader.ReadText("the length of a name"),
             reader.ReadNumber("a size", 0, long.MaxValue)
         );
@@ -27,6 +27,8 @@ internal readonly record struct DatabaseChange(DatabaseChangeKind Kind, string N
         Kind switch
         {
             DatabaseChangeKind.Open => state ?? new DatabaseState(Name, IsRetired: false, MaxBytes),
+            DatabaseChangeKind.OpenForRestore => state ?? new DatabaseState(Name, IsRetired: false, MaxBytes) { IsRestoring = true },
+            DatabaseChangeKind.EndRestore => state is null ? null : state with { IsRestoring = false },
             DatabaseChangeKind.Resize => state is null ? null : state with { MaxBytes = MaxBytes },
             _ => new DatabaseState(state?.Name ?? Name, IsRetired: true, state?.MaxBytes ?? 0),
         };
@@ -35,6 +37,8 @@ internal readonly record struct DatabaseChange(DatabaseChangeKind Kind, string N
         Kind switch
         {
             DatabaseChangeKind.Open => "open the database",
+            DatabaseChangeKind.OpenForRestore => "open the database for a restore",
+            DatabaseChangeKind.EndRestore => "finish the restore of the database",
             DatabaseChangeKind.Resize => string.Create(CultureInfo.InvariantCulture, $"set max-size to {MaxBytes}"),
             _ => "drop the database",
         };

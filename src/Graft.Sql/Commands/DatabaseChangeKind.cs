@@ -6,4 +6,6 @@ internal enum DatabaseChangeKind : byte
     Open = 1,
     Resize = 2,
     Retire = 3,
+    OpenForRestore = 4,
+    EndRestore = 5,
 }

@@ -11,6 +11,9 @@ internal sealed record DatabaseState(string Name, bool IsRetired, long MaxBytes)
     /// <summary>The name of the row in <c>_graft_setting</c> that stores the output of <see cref="ToText"/>.</summary>
     internal const string RowName = "database";
 
+    /// <summary>Whether a restore has created the database, and hasn't finished. This suspends the limit.</summary>
+    internal bool IsRestoring { get; init; }
+
     /// <summary>The error for a request to a retired database.</summary>
     internal string DroppedMessage => $"The database '{Name}' was dropped. Create or restore it, and connect again.";
 
@@ -18,9 +21,12 @@ internal sealed record DatabaseState(string Name, bool IsRetired, long MaxBytes)
     internal static DatabaseState? Parse(string? text) =>
         text?.Split(' ', 3) is [var phase, var limit, var name]
         && long.TryParse(limit, NumberStyles.None, CultureInfo.InvariantCulture, out long maxBytes)
-            ? new DatabaseState(name, phase == "retired", maxBytes)
+            ? new DatabaseState(name, phase == "retired", maxBytes) { IsRestoring = phase == "restoring" }
             : null;
 
-    internal string ToText() =>
-        string.Create(CultureInfo.InvariantCulture, $"{(IsRetired ? "retired" : "open")} {MaxBytes} {Name}");
+    internal string ToText()
+    {
+        string phase = IsRetired ? "retired" : IsRestoring ? "restoring" : "open";
+        return string.Create(CultureInfo.InvariantCulture, $"{phase} {MaxBytes} {Name}");
+    }
 }

@@ -18,7 +18,7 @@ internal sealed class SizeLimit(SqliteConnection connection, DatabaseState state
     /// <summary>The state as the connection sees it, which may include uncommitted executions.</summary>
     internal DatabaseState State { get; private set; } = state;
 
-    internal bool IsOn => State.MaxBytes > 0;
+    internal bool IsOn => State is { MaxBytes: > 0, IsRestoring: false };
 
     /// <summary>Returns null unless the connection's database is a named one.</summary>
     internal static SizeLimit? Of(SqliteConnection connection) =>

@@ -26,6 +26,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
     /// <param name="request">Lets a retry recognize its own creation. Empty if the caller doesn't retry.</param>
     /// <param name="timeout">The time for all steps; zero for the default.</param>
     /// <param name="cancellation">Cancels the wait, but not the creation.</param>
+    /// <param name="isRestoring">Whether the database starts as <see cref="DatabasePhase.Restoring"/>.</param>
     /// <exception cref="DatabaseException">The creation was refused, or is unfinished.</exception>
     /// <exception cref="GraftException">Nothing was created.</exception>
     internal async Task<DatabaseInfo> CreateAsync(
@@ -33,7 +34,8 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         long maxBytes,
         Guid request,
         TimeSpan timeout,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        bool isRestoring = false
     )
     {
         CallerContext.Leave();
@@ -60,9 +62,10 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         }
 
         request = request == Guid.Empty ? NewRequest() : request;
+        byte[] settings = DatabaseSteps.EncodeSettings(maxBytes, isRestoring);
         while (true)
         {
-            (GroupCreationOutcome outcome, GroupId id) = await RegisterAndOpenAsync(name, maxBytes, request, attempts);
+            (GroupCreationOutcome outcome, GroupId id) = await RegisterAndOpenAsync(name, settings, request, attempts);
             switch (outcome)
             {
                 case GroupCreationOutcome.Created:
@@ -170,10 +173,9 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         }
     }
 
-    private async Task<GroupCreation> RegisterAndOpenAsync(string name, long maxBytes, Guid request, Attempts attempts)
+    private async Task<GroupCreation> RegisterAndOpenAsync(string name, byte[] settings, Guid request, Attempts attempts)
     {
         GroupCreation? creation = null;
-        byte[] settings = DatabaseSteps.EncodeSettings(maxBytes);
         try
         {
             await attempts.RetryAsync(async () =>
@@ -303,6 +305,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         DatabasePhase phase =
             database.IsRetired ? DatabasePhase.Dropping
             : named is null && !database.IsDefault ? DatabasePhase.Unregistered
+            : machine.State is { IsRestoring: true } ? DatabasePhase.Restoring
             : database.IsOpen ? DatabasePhase.Open
             : DatabasePhase.Creating;
         long maxBytes = machine.State?.MaxBytes ?? DatabaseSteps.MaxBytesOf(named);

@@ -9,4 +9,7 @@ internal enum DatabasePhase
 
     /// <summary>The database exists, but has no name, because a recovery from quorum loss lost its creation.</summary>
     Unregistered,
+
+    /// <summary>The database is open, but the restore that created it hasn't finished.</summary>
+    Restoring,
 }

@@ -11,10 +11,11 @@ internal sealed class DatabaseSteps(DatabaseHost host, GroupId id, Attempts atte
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Encodes the initial settings, which the registry keeps for the node that opens the database.</summary>
-    internal static byte[] EncodeSettings(long maxBytes)
+    internal static byte[] EncodeSettings(long maxBytes, bool isRestoring = false)
     {
-        byte[] settings = new byte[sizeof(long)];
+        byte[] settings = new byte[sizeof(long) + 1];
         BinaryPrimitives.WriteInt64LittleEndian(settings, maxBytes);
+        settings[^1] = isRestoring ? (byte)1 : (byte)0;
         return settings;
     }
 
@@ -32,10 +33,10 @@ internal sealed class DatabaseSteps(DatabaseHost host, GroupId id, Attempts atte
                     await WriteAsync(database, SqlCommandCodec.Encode(zone, isFirst: true));
                 }
 
-                long maxBytes = MaxBytesOf(host.Node.NamedGroups.Find(id));
+                NamedGroup? named = host.Node.NamedGroups.Find(id);
                 await WriteAsync(
                     database,
-                    new DatabaseChange(DatabaseChangeKind.Open, database.Name, maxBytes).Encode()
+                    new DatabaseChange(OpeningOf(named), database.Name, MaxBytesOf(named)).Encode()
                 );
             }
         );
@@ -46,6 +47,11 @@ internal sealed class DatabaseSteps(DatabaseHost host, GroupId id, Attempts atte
             static database => database.IsRetired,
             database => WriteAsync(database, new DatabaseChange(DatabaseChangeKind.Retire, database.Name).Encode())
         );
+
+    private static DatabaseChangeKind OpeningOf(NamedGroup? named) =>
+        named is { Settings.Length: > sizeof(long) } && named.Settings.Span[sizeof(long)] == 1
+            ? DatabaseChangeKind.OpenForRestore
+            : DatabaseChangeKind.Open;
 
     private Task RunAsync(Func<HostedDatabase, bool> isDone, Func<HostedDatabase, Task> write) =>
         attempts.RetryAsync(async () =>

@@ -15,8 +15,8 @@ internal static class DatabaseRules
     internal static readonly ConditionKind Unfinished = new(
         "database-unfinished",
         HealthQuestion.Write,
-        "The creation or the drop of a database has taken more than a minute.",
-        "Bring back the nodes or the archive that it waits for. The cluster then finishes it."
+        "The creation, restore or drop of a database has taken more than a minute.",
+        "Bring back the nodes or the archive that it waits for. Repeat an interrupted `graft restore`."
     );
 
     internal static readonly ConditionKind Unregistered = new(
@@ -66,9 +66,9 @@ internal static class DatabaseRules
 
         if (Overdue.Text(leader) is { } overdue)
         {
-            string reason = $"{overdue}: the creation or the drop has not finished";
+            string reason = $"{overdue}: the creation, restore or drop has not finished";
             yield return Unfinished
-                .Warning(reason, "the cluster keeps trying. Check the nodes and the archive", list)
+                .Warning(reason, "check the nodes and the archive, or repeat an interrupted restore", list)
                 .Announced(reason);
         }
 

@@ -189,6 +189,23 @@ public sealed class NamedRestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task An_unfinished_restore_is_listed_and_can_be_completed_from_another_point()
+    {
+        await using GraftServer server = await StartAsync("node", _archive);
+        await CreateAsync("shop", "ann");
+        await RunAsync("database", "drop", "shop", "--yes");
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await server.Databases!.Lifecycle.CreateAsync("copy", 64 << 20, Guid.Empty, HangLimit.Duration, token, isRestoring: true);
+        string[] restore = ["restore", _archive, "--database", "shop", "--as", "copy"];
+
+        Assert.Contains("restoring", (await RunAsync("database", "list")).Out, StringComparison.Ordinal);
+        await ExpectAsync(FailureCode.Refused, restore);
+        await RunAsync([.. restore, "--yes"]);
+
+        await ExpectOwnerAsync("copy", "ann");
+    }
+
+    [Fact]
     public async Task The_archive_commands_act_on_the_selected_database()
     {
         await using GraftServer server = await StartAsync("node", _archive);
@@ -231,7 +248,8 @@ public sealed class NamedRestoreTests : IDisposable
         var reader = new ArchiveRestore();
         using OpenArchive archive = reader.Open(run, _archive);
         RestoreItem item = await reader.ReadOneAsync(run, archive, _scratch.PathOf("item.db"), token);
-        await DatabaseCalls.CreateAsync(run, name, NamedRestore.UnfinishedLimit, token, item.Request);
+        await DatabaseCalls.CreateAsync(run, name, item.MaxBytes, token, item.Request);
+        await RunAsync("configuration", "set", "max-size=64MiB", "--database", name);
         await RunAsync("command", "CREATE TABLE t(owner)", "--database", name);
 
         Assert.Contains(

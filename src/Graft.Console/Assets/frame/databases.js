@@ -36,7 +36,7 @@ async function refresh() {
   /** @type {{ databases: { name: string, state: string }[] } | null} */
   const list = await get('/api/v1/databases').catch(() => null);
   if (list) {
-    names = list.databases.flatMap(each => (each.state === 'open' ? [each.name] : [])).sort();
+    names = list.databases.flatMap(each => (['open', 'restoring'].includes(each.state) ? [each.name] : [])).sort();
     dispatchEvent(new Event('graft-frame'));
   }
 }
