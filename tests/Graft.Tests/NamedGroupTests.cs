@@ -207,6 +207,19 @@ public sealed class NamedGroupTests
         });
 
     [Fact]
+    public void A_file_error_during_a_deletion_does_not_hide_the_deletion_from_the_host() =>
+        Play(async world =>
+        {
+            GraftNode node = world.Nodes["a"];
+            GroupId id = await CreateAsync(node, "shop");
+            node.Runtime.Callbacks.GroupDeleted += static _ => throw new IOException("The file is locked.");
+
+            await DeleteAsync(node, id);
+
+            await world.World.UntilAsync(() => !_files.Contains(("a", id)), "the host releases the group");
+        });
+
+    [Fact]
     [Trait("Tier", "All")]
     [Trait("Tier", "Long")]
     public void Ten_thousand_deleted_groups_leave_nothing_in_memory_or_on_disk() => Churn(10_000);

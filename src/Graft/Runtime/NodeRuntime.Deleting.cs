@@ -230,14 +230,26 @@ internal sealed partial class NodeRuntime
 
     private void RemoveFiles(GroupId id)
     {
-        try
+        TryRemove(id, () =>
         {
             _seams.Disk.DeleteIfExists(ExecutionCrashMarker.PathOf(id));
             _seams.Disk.DeleteIfExists(ApplyCrashMarker.PathOf(id));
             _seams.Disk.DeleteIfExists(DivergenceMarker.PathOf(id));
             Snapshots.Remove(id);
-            Callbacks.OnGroupDeleted(id);
-            _seams.GroupDeleted?.Invoke(id);
+        });
+
+        // Nothing repeats these calls before the next start, so the host must get them even after a failure.
+        TryRemove(id, () => Callbacks.OnGroupDeleted(id));
+        TryRemove(id, () => _seams.GroupDeleted?.Invoke(id));
+        _catalog.EndErasing(id, isErased: true);
+        _catalog.Signal();
+    }
+
+    private void TryRemove(GroupId id, Action remove)
+    {
+        try
+        {
+            remove();
         }
         catch (Exception failure) when (failure is DiskException or IOException or UnauthorizedAccessException)
         {
@@ -247,9 +259,6 @@ internal sealed partial class NodeRuntime
                     + $"The node will retry at the next start. {failure.Message}"
             );
         }
-
-        _catalog.EndErasing(id, isErased: true);
-        _catalog.Signal();
     }
 
     private sealed class RemovalCompletion(TaskCompletionSource<bool> removed) : ILogCompletion
