@@ -220,6 +220,22 @@ public sealed class NamedGroupTests
         });
 
     [Fact]
+    public void The_ledger_keeps_space_for_the_first_snapshots_of_all_other_groups()
+    {
+        var ledger = new DiskLedger();
+        GroupId first = GroupNames.FirstIdOf(Epoch.First);
+        for (ulong i = 0; i < 4; i++)
+        {
+            ledger.Record(new GroupId(first.Value + i), new GroupUsage { UnsavedBytes = 100 });
+        }
+
+        ledger.Record(new GroupId(first.Value + 1), null);
+        ledger.Record(new GroupId(first.Value + 2), new GroupUsage { UnsavedBytes = 7 });
+
+        Assert.Equal(107, ledger.SumUnsavedBytes(except: first));
+    }
+
+    [Fact]
     [Trait("Tier", "All")]
     [Trait("Tier", "Long")]
     public void Ten_thousand_deleted_groups_leave_nothing_in_memory_or_on_disk() => Churn(10_000);

@@ -14,6 +14,8 @@ internal sealed class DiskLedger
     private long _backupBytes;
     private long _admittedBytes;
     private long _expectedBytes;
+    private long _unsavedBytes;
+    private bool _hasNamedGroups;
     private volatile int _groupCount;
 
     internal int GroupCount => _groupCount;
@@ -61,6 +63,8 @@ internal sealed class DiskLedger
     {
         lock (_gate)
         {
+            _unsavedBytes += (usage?.UnsavedBytes ?? 0) - _groups.GetValueOrDefault(group).UnsavedBytes;
+            _hasNamedGroups |= GroupNames.IsAssigned(group);
             if (usage is { } known)
             {
                 _groups[group] = known;
@@ -93,6 +97,16 @@ internal sealed class DiskLedger
         lock (_gate)
         {
             return _largest.Group == except ? 0 : _largest.Cost;
+        }
+    }
+
+    /// <summary>Returns how much the other groups' snapshots must grow before the shared log can be freed.</summary>
+    /// <remarks>Zero without named groups, where <see cref="LargestSnapshotCost"/> alone is kept free.</remarks>
+    internal long SumUnsavedBytes(GroupId except)
+    {
+        lock (_gate)
+        {
+            return _hasNamedGroups ? _unsavedBytes - _groups.GetValueOrDefault(except).UnsavedBytes : 0;
         }
     }
 

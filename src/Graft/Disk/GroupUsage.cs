@@ -14,4 +14,8 @@ internal readonly record struct GroupUsage(
     long SnapshotCost,
     long GrowthBytes,
     string? HistoryAdvice = null
-);
+)
+{
+    /// <summary>How much larger the next snapshot will be than the newest.</summary>
+    internal long UnsavedBytes { get; init; }
+}
