@@ -85,11 +85,6 @@ internal static class ForceRemove
                 cancellation
             );
             string? archiveLines = archive?.Describe(run.Terminal.Name);
-            if (archive is not null && recovery.Sources.Any(static each => GroupNames.IsAssigned(each.Group)))
-            {
-                archiveLines += "  only the default database was compared with the archive, and no named database\n";
-            }
-
             string plan = Describe(recovery, directories) + archiveLines;
             if (run.Typed.GetValue(dryRun))
             {
@@ -336,7 +331,9 @@ internal static class ForceRemove
     private static string[] DescribeLostGroups(RecoveryPlan recovery) =>
         recovery.LostGroups.IsEmpty
             ? []
-            : [$"{Name(recovery, recovery.LostGroups)} can't be recovered: no survivor has the data"];
+            : [$"{Name(recovery, recovery.LostGroups)} can't be recovered: no survivor has the data",
+            .. recovery.LostGroups.Where(GroupNames.IsAssigned).Select(static id => $"before you restore it, run: graft database drop --database-id {id.Value} --force"),
+            ];
 
     private static void WriteJson(
         Utf8JsonWriter json,
