@@ -236,6 +236,14 @@ public sealed class NamedGroupTests
     }
 
     [Fact]
+    public void An_application_cannot_choose_an_ID_that_the_cluster_assigns() =>
+        Play(static world =>
+            Assert.ThrowsAsync<ArgumentException>(() =>
+                world.Nodes["a"].CreateGroupAsync(GroupNames.FirstIdOf(Epoch.First), default, Token)
+            )
+        );
+
+    [Fact]
     [Trait("Tier", "All")]
     [Trait("Tier", "Long")]
     public void Ten_thousand_deleted_groups_leave_nothing_in_memory_or_on_disk() => Churn(10_000);

@@ -68,6 +68,8 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
             (GroupCreationOutcome outcome, GroupId id) = await RegisterAndOpenAsync(name, settings, request, attempts);
             switch (outcome)
             {
+                case GroupCreationOutcome.Created when host.Find(id) is { IsRetired: true }:
+                    throw Unfinished($"The database '{name}' is still being dropped. Try again after the drop.");
                 case GroupCreationOutcome.Created:
                     return Describe(id) with { Name = name };
                 case GroupCreationOutcome.NameTaken when host.Find(id) is { IsOpen: true }:

@@ -25,6 +25,20 @@ internal sealed class GroupRequests(
     internal async Task<GraftGroup> CreateAsync(GroupId id, TimeSpan timeout, CancellationToken cancellation)
     {
         CallerContext.Leave();
+        if (
+            GroupNames.IsAssigned(id)
+            && runtime.Find(id) is null
+            && runtime.Find(GroupRegistry.First) is { } first
+            && !(await runtime.ListGroupsAsync(first, LeftUntil(DeadlineOf(timeout)), cancellation)).Contains(id)
+        )
+        {
+            // A group that an earlier release created in this range remains usable.
+            throw new ArgumentException(
+                $"{id} can't be created, because the 2^44 IDs from 2^52 are reserved for databases. Use another ID.",
+                nameof(id)
+            );
+        }
+
         if (runtime.FindOrCreate(id) is null && runtime.IsDeleted(id))
         {
             throw new RejectedException(RejectReason.NoSuchGroup, DescribeDeleted(id));

@@ -195,6 +195,20 @@ public sealed class DatabaseLifecycleTests
         });
 
     [Fact]
+    public void A_repeated_creation_does_not_return_a_database_that_is_being_dropped() =>
+        Play(static async cluster =>
+        {
+            await cluster.StartAsync("a");
+            var request = Guid.NewGuid();
+            await cluster.CreateAsync("shop", request: request);
+            cluster["a"].Lifecycle.Seal = static (_, _) => throw new IOException("The bucket is down.");
+
+            await FailsAsync(DatabaseError.Unfinished, () => cluster.DropAsync("shop"));
+
+            await FailsAsync(DatabaseError.Unfinished, () => cluster.CreateAsync("shop", request: request));
+        });
+
+    [Fact]
     public void The_default_database_cannot_be_retired_and_a_named_one_has_no_administrators() =>
         Play(static async cluster =>
         {
