@@ -557,6 +557,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         try
         {
             DatabaseSelector.RemovePrefix(context.Request);
+            DatabaseSelector.RemoveLoginPrefix(context.Request);
             _gate.Origins.SetHeaders(context);
             if (await relay.TryServeAsync(context))
             {

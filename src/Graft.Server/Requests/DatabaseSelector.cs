@@ -23,6 +23,9 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
 
     private const string PathPrefix = "/dev/";
 
+    // "database=" in base64. Its nine bytes fill whole groups, so the rest can be decoded separately.
+    private const string LoginPrefix = "Basic ZGF0YWJhc2U9";
+
     internal bool IsDefault => DatabaseNames.IsDefault(Name) && (Id is null || Id == GraftNode.DefaultGroup);
 
     /// <summary>The error message for a missing database.</summary>
@@ -57,6 +60,24 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
             request.PathBase = new PathString(PathPrefix + parts[0]);
             request.Path = new PathString(parts is [_, var rest] ? $"/{rest}" : "/");
         }
+    }
+
+    /// <summary>Replaces the prefix of the username <c>database=NAME,USER</c> with a header.</summary>
+    /// <remarks>gorqlite and pyrqlite send neither the path nor the parameters of their URL.</remarks>
+    internal static void RemoveLoginPrefix(HttpRequest request)
+    {
+        if (request.Headers.Authorization is not [{ } text] || !text.StartsWith(LoginPrefix, StringComparison.Ordinal))
+        {
+            return;
+        }
+
+        string encoded = text[LoginPrefix.Length..];
+        byte[] login = new byte[encoded.Length];
+        int count = Convert.TryFromBase64String(encoded, login, out int written) ? written : 0;
+        int end = login.AsSpan(0, count).IndexOfAny((byte)',', (byte)':');
+        request.Headers.Append(Header, end > 0 ? Uri.EscapeDataString(Encoding.UTF8.GetString(login, 0, end)) : "/");
+        int start = end >= 0 && login[end] == ',' ? end + 1 : count;
+        request.Headers.Authorization = $"Basic {Convert.ToBase64String(login, start, count - start)}";
     }
 
     /// <summary>Reads all selectors of a request.</summary>

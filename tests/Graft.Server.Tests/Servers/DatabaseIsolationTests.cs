@@ -355,6 +355,21 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
         }
     }
 
+    [Theory]
+    [InlineData("database=shop,app", "", "row of shop")]
+    [InlineData("database=blog,app", "", "^401")]
+    [InlineData("database=shop", "", "^401")]
+    [InlineData("database=,app", "", "^400")]
+    [InlineData("database=shop,app", "/dev/blog", "^400 .*two databases")]
+    public async Task A_username_can_select_the_database(string user, string prefix, string expected)
+    {
+        (string, string) login = SecuredServer.Basic(user, server.Shop.Password);
+
+        string response = await server.Cluster.First.Client.AskAsync(HttpMethod.Get, prefix + Select, headers: login);
+
+        Assert.Matches(expected, response);
+    }
+
     [Fact]
     public async Task Without_a_secret_an_account_in_any_database_turns_logins_on_for_all()
     {
