@@ -14,7 +14,7 @@ public sealed partial class SqliteStateMachine
     /// <summary>The statistics, at most about a second old; null if row changes are off. Thread-safe.</summary>
     internal ChangeStatistics? ChangeStatistics => ChangeRetention is null ? null : _services.Changes.Statistics;
 
-    string? IDiskStateMachine.HistoryAdvice => ChangeSpace?.Advise();
+    string? IDiskStateMachine.HistoryAdvice => ChangeSpace?.Advise(DatabaseNames.FlagOf(State?.Name));
 
     private ChangeSpace? ChangeSpace =>
         ChangeRetention is null ? null : new(ChangeStatistics, Webhooks.Current, DatabaseBytes);

@@ -111,7 +111,7 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         }
         catch (FailureException exception)
         {
-            await run.Terminal.ReportFailureAsync(exception.Failure);
+            await session.ReportAsync(exception.Failure);
         }
         finally
         {

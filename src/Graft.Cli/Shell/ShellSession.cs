@@ -142,9 +142,12 @@ internal sealed partial class ShellSession(
         catch (FailureException failed) when (!settings.Bails)
         {
             ExitCode = ExitCode == 0 ? (int)failed.Failure.Code : ExitCode;
-            await _run.Terminal.ReportFailureAsync(failed.Failure);
+            await ReportAsync(failed.Failure);
         }
     }
+
+    /// <summary>Prints a failure, with suggested commands for the current database.</summary>
+    internal Task ReportAsync(Failure failure) => _run.Terminal.ReportFailureAsync(_run.Selection.Apply(failure));
 
     /// <summary>The lines of the incomplete statement.</summary>
     internal string Pending => _pending;
@@ -366,7 +369,7 @@ internal sealed partial class ShellSession(
 
         _opened.Add(opened);
         (_run, _sql) = (targetRun, new ShellConnection(targetRun, opened, settings));
-        _run.Inform($"connected to {_run.Seeds}");
+        _run.Inform($"connected to {_run.Seeds}{(_run.Database is { } database ? $", database {database}" : "")}");
     }
 
     private void ThrowIfInTransaction()

@@ -195,7 +195,7 @@ internal sealed partial class DataApi
             exchange,
             reported with
             {
-                Answer = WithRestoreHint(reported.Answer, isOfD1),
+                Answer = WithRestoreHint(reported.Answer, isOfD1, DatabaseNames.FlagOf(cluster.DatabaseName)),
                 Warning = await SchemaWarnings.FindAsync(database, exchange, written),
             },
             statements,
@@ -204,13 +204,13 @@ internal sealed partial class DataApi
     }
 
     // A load of SQL is an ordinary write, which must not leave orphaned rows. A database file may contain them.
-    private static SqlAnswer WithRestoreHint(SqlAnswer answer, bool isOfD1)
+    private static SqlAnswer WithRestoreHint(SqlAnswer answer, bool isOfD1, string flag)
     {
         string? hint = answer.FirstFailure?.Code switch
         {
             ResultCode.ConstraintForeignKey => "To keep orphaned rows, replace the whole database with the dump",
             ResultCode.Error when isOfD1 =>
-                "For an export of Cloudflare D1, use graft import FILE, or replace the whole database",
+                $"For an export of Cloudflare D1, use graft import FILE{flag}, or replace the whole database",
             _ => null,
         };
         return hint is null
@@ -224,7 +224,7 @@ internal sealed partial class DataApi
         SqlFailure Hinted(SqlFailure failure) =>
             failure with
             {
-                Message = $"{failure.Message.TrimEnd('.')}. {hint}: graft restore FILE",
+                Message = $"{failure.Message.TrimEnd('.')}. {hint}: graft restore FILE{flag}",
             };
     }
 

@@ -233,6 +233,7 @@ internal sealed class UndoPreview(ClusterView cluster, ISqlDatabase database, Lo
         // A bucket's location lacks the URL's options, and a directory's URL may be a relative path.
         string url = ArchiveUrl.Parse(settings.Url!, out _) is FolderUrl ? source.Store.Location : settings.Url!;
         string key = settings.KeyFile is { } file ? $" --archive-key {Quote(Path.GetFullPath(file))}" : "";
-        return $"graft archive undo {Quote(url)} {entry.Value}{key} -c {Quote($"{cluster.Address}")}";
+        string flag = DatabaseNames.FlagOf(cluster.DatabaseName);
+        return $"graft archive undo {Quote(url)} {entry.Value}{flag}{key} -c {Quote($"{cluster.Address}")}";
     }
 }

@@ -16,8 +16,12 @@ internal static class DatabaseNames
     internal static string? FindProblem(string name) =>
         !GroupNames.IsValid(name) ? $"The database name is invalid. Use {GroupNames.Syntax}."
         : Reserved.Contains(name, StringComparer.OrdinalIgnoreCase)
-            ? $"The database name '{name}' is reserved, because it is part of libSQL's URLs. Use another name."
+            ? $"The database name '{name}' is reserved, because it is part of libSQL's URLs. Use another name, "
+                + "or end the client's URL with a slash, as in /dev/shop/."
         : null;
+
+    /// <summary>Returns the suffix that makes a suggested command act on a database.</summary>
+    internal static string FlagOf(string? name) => IsDefault(name) ? "" : $" --database {name}";
 
     internal static string Normalize(string name) => IsDefault(name) ? Default : name.ToLowerInvariant();
 }

@@ -49,6 +49,6 @@ internal sealed class WriteLimits(SqlRules rules, TimeSpan setting)
     /// <summary>Returns the error for an exceeded budget, which names the setting if that would help.</summary>
     internal string OverBudget(long steps) =>
         rules.HasClusterSettings && !IsTimed && WriteAllowance.IsStandard(steps)
-            ? SqlErrors.OverStandardBudget(steps)
+            ? SqlErrors.OverStandardBudget(steps, DatabaseNames.FlagOf(Size?.State.Name))
             : SqlErrors.For(rules).OverBudget(steps);
 }

@@ -303,11 +303,11 @@ internal partial class SqlErrors
         + (steps < SqlRequest.StepBudgetMax ? ", or raise the budget (step_budget over HTTP)" : "")
         + ". Nothing was applied";
 
-    internal static string OverStandardBudget(long steps) =>
+    internal static string OverStandardBudget(long steps, string flag = "") =>
         $"the request is too expensive: it exceeded its budget of {steps} steps (large values cost extra steps); "
         + "do less in one request"
         + (steps < SqlRequest.StepBudgetMax ? ", raise the budget (step_budget over HTTP)" : "")
-        + ", or limit writes by time instead with 'graft configuration set write-time-limit=60s', which requires "
+        + $", or limit writes by time instead with 'graft configuration set write-time-limit=60s{flag}', which requires "
         + "effects replication. Nothing was applied";
 
     internal virtual string NestedTooDeeply =>

@@ -33,7 +33,8 @@ internal readonly record struct ChangeSpace(
             : null;
 
     /// <summary>Names the changes and the commands that free their space; null if that space is negligible.</summary>
-    internal string? Advise()
+    /// <param name="flag">Selects the database in the commands.</param>
+    internal string? Advise(string flag)
     {
         long bytes = Retained?.Bytes ?? 0;
         if (bytes < Math.Max(ChangeRetention.BytesMin, DatabaseBytes / 100))
@@ -42,11 +43,11 @@ internal readonly record struct ChangeSpace(
         }
 
         long kibibytes = Math.Max(ChangeRetention.BytesMin, bytes / 2) >> 10;
-        string lower = string.Create(CultureInfo.InvariantCulture, $"'graft configuration set changes={kibibytes}KiB'");
+        string lower = string.Create(CultureInfo.InvariantCulture, $"'graft configuration set changes={kibibytes}KiB{flag}'");
         string history = $"The data includes {DiskUsage.Format(bytes)} of retained row changes";
         return Slowest is { Name: var name } slowest && slowest.Progress.Position < Retained!.NewestPosition
-            ? $"{history}, and webhook {name} is behind. To discard its changes, run 'graft webhook remove {name}' "
-                + $"or {lower}"
+            ? $"{history}, and webhook {name} is behind. To discard its changes, run "
+                + $"'graft webhook remove {name}{flag}' or {lower}"
             : $"{history}. To keep fewer, run {lower}";
     }
 }

@@ -91,6 +91,20 @@ public sealed class DatabaseOperationsTests
     }
 
     [Fact]
+    public async Task A_failed_load_suggests_a_restore_of_its_own_database()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync();
+        await CreateAsync(server, "shop");
+
+        string response = await server.Client.PostAsync(
+            $"/db/load?database=shop&{Timeout}",
+            "CREATE TABLE u(a PRIMARY KEY, b REFERENCES u); INSERT INTO u VALUES (1, 2);"
+        );
+
+        Assert.Contains("graft restore FILE --database shop", response, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_node_at_its_limit_of_transactions_still_admits_a_few_in_each_database()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
