@@ -23,9 +23,20 @@ internal sealed class GraftRelationalConnection(RelationalConnectionDependencies
         new GraftConnectionStringBuilder(DbConnection.ConnectionString).Enlist;
 
     /// <summary>
-    /// Creates a second connection to the same cluster, for work that must be independent of the context's transaction.
+    /// Creates a second connection to the same database, for work that is independent of the context's transaction.
     /// </summary>
-    internal DbConnection CreateSeparate() => (_source ?? FindSource())();
+    internal DbConnection CreateSeparate()
+    {
+        // SetConnectionString changes the existing connection, without a call to CreateDbConnection.
+        string current = DbConnection.ConnectionString;
+        DbConnection separate = (_source ?? FindSource())();
+        if (separate.ConnectionString != current)
+        {
+            separate.ConnectionString = current;
+        }
+
+        return separate;
+    }
 
     /// <inheritdoc/>
     protected override DbConnection CreateDbConnection() => (_source = FindSource())();

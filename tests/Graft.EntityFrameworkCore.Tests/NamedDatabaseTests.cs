@@ -61,6 +61,21 @@ public sealed class NamedDatabaseTests(SharedServer server) : IDisposable
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task The_migration_lock_follows_a_changed_connection_string()
+    {
+        await using var library = new Library(
+            new DbContextOptionsBuilder<Library>().UseGraft($"{server.ConnectionString};Database=absent").Options
+        );
+        Assert.Equal("absent", library.Database.GetDbConnection().Database);
+
+        library.Database.SetConnectionString($"{server.ConnectionString};Database=switched");
+        await library.Database.MigrateAsync(Tables.Id, Cancellation);
+
+        Assert.NotEmpty(await library.Database.GetAppliedMigrationsAsync(Cancellation));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task Two_pools_alternate_EnsureDeleted_and_Migrate_while_a_node_is_down()
     {
         await using GraftServer first = await StartAsync("a", null);
