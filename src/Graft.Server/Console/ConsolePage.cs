@@ -24,6 +24,16 @@ internal sealed class ConsolePage(ConsoleFiles files)
     {
         HttpResponse response = context.Response;
         string path = context.Request.Path.Value!;
+        if (context.Request.PathBase.Value is { Length: > 0 } prefix)
+        {
+            // Under /dev/NAME, the page's relative requests would select a database that it doesn't show.
+            string up = string.Concat(Enumerable.Repeat("../", (prefix + path).AsSpan().Count('/') - 1));
+            string database = prefix.Split('/')[^1];
+            string query = GroupNames.IsDefault(database) ? "" : $"?db={Uri.EscapeDataString(database)}";
+            response.Redirect($"{up}ui/{query}");
+            return;
+        }
+
         if (path == Root)
         {
             // The page uses relative URLs so that the console also works behind a proxy that adds a path prefix.

@@ -136,7 +136,7 @@ internal sealed class HttpApi : IAsyncDisposable
 
         if (!isSocket && _console is not null && path == "/" && IsGet(context) && AcceptsHtml(context))
         {
-            context.Response.Redirect("ui/");
+            context.Response.Redirect(context.Request.PathBase.HasValue ? $"{context.Request.PathBase}/ui/" : "ui/");
             return;
         }
 

@@ -1,7 +1,7 @@
 // @ts-check
 // The backups page: downloads and restores full copies of the database.
 
-import { address, databaseFlag, get } from '../core/api.js';
+import { address, databaseFlag, get, namedDatabase } from '../core/api.js';
 import { command, heading, notice, panel, when } from '../core/blocks.js';
 import { tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
@@ -20,13 +20,18 @@ export default function backups(page) {
   const choice = { form: 'db', isSmall: false, restored: '' };
   page.poll(15000, all);
 
+  // The cluster's reports describe only the default database.
+  const own = namedDatabase ? page.load(signal => get('/status', { query: { key: 'vitals' }, signal })) : null;
+  own && page.poll(15000, own);
+  const source = own ?? all;
+
   const undo = undoPanel(page);
   const isArchived = () => (all.data?.nodes ?? []).some((/** @type {any} */ node) => node.own?.vitals?.archive);
 
   /** Returns the time of the latest backup that any node reports. */
   const last = () =>
-    (all.data?.nodes ?? [])
-      .map((/** @type {any} */ node) => node.own?.vitals?.last_backup)
+    (own ? [own.data] : (all.data?.nodes ?? []).map((/** @type {any} */ node) => node.own?.vitals))
+      .map((/** @type {any} */ vitals) => vitals?.last_backup)
       .filter(Boolean)
       .sort()
       .at(-1) ?? null;
@@ -76,7 +81,7 @@ export default function backups(page) {
       const cluster = live.cluster;
       const isAlone = cluster !== null && ['No quorum', 'No leader'].includes(verdict(cluster).word);
       const isApplication = live.login?.application === true;
-      const bytes = live.metric?.database_size;
+      const bytes = (own ? own.data : live.metric)?.database_size;
       const link = address('/db/backup', {
         compress: choice.form === 'gz',
         fmt: choice.form === 'sql' && 'sql',
@@ -104,7 +109,11 @@ export default function backups(page) {
               'dl.facts',
               !isApplication && [h('dt', 'Estimated size'), h('dd', size(bytes))],
               h('dt', 'Last backup'),
-              h('dd', last() ? when(last()) : all.data ? 'none recorded' : all.error ? 'unknown' : '…', notHeard()),
+              h(
+                'dd',
+                last() ? when(last()) : source.data ? 'none recorded' : source.error ? 'unknown' : '…',
+                notHeard(),
+              ),
             ),
             h(
               'fieldset.choice',

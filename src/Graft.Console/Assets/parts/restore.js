@@ -1,7 +1,7 @@
 // @ts-check
 // The restore dialog: warns about the data that will be lost, uploads the file, and shows the replication progress.
 
-import { address, get, sentence } from '../core/api.js';
+import { address, get, namedDatabase, sentence } from '../core/api.js';
 import { command, notice } from '../core/blocks.js';
 import { ask } from '../core/dialog.js';
 import { h } from '../core/dom.js';
@@ -12,9 +12,10 @@ import { examine } from './given.js';
 
 /** @param {File} file @returns {Promise<boolean>} Whether the data was replaced. */
 export async function restore(file) {
-  const [given, schema] = await Promise.all([
+  const [given, schema, vitals] = await Promise.all([
     examine(file, file.name),
     fetchCurrentSchema().catch(() => null),
+    namedDatabase ? get('/status', { query: { key: 'vitals' } }).catch(() => null) : null,
   ]);
   if (given.kind === 'refused') {
     await ask({
@@ -50,7 +51,7 @@ export async function restore(file) {
         isEmpty
           ? h('p', 'The database has no tables, so no data will be lost.')
           : isDatabase
-            ? loss(schema)
+            ? loss(schema, (namedDatabase ? vitals : live.metric)?.database_size)
             : notice('warning', h('p', 'This file is not an SQLite database. It will be run atomically as SQL.')),
         given.note && notice('info', given.note),
         2 * given.body.size > free &&
@@ -63,6 +64,7 @@ export async function restore(file) {
           'dl.facts',
           h('dt', 'File'),
           h('dd', `${file.name}, ${size(file.size)}`),
+          namedDatabase && [h('dt', 'Database'), h('dd', namedDatabase)],
           h('dt', 'Target nodes'),
           h('dd', (live.cluster?.nodes ?? []).map(nodeName).join(', ')),
         ),
@@ -129,15 +131,18 @@ export async function restore(file) {
   return isRestored;
 }
 
-/** @param {{ tables: { type: string }[] } | null} schema The current schema; null if unavailable. */
-function loss(schema) {
+/**
+ * @param {{ tables: { type: string }[] } | null} schema The current schema; null if unavailable.
+ * @param {number | undefined} bytes
+ */
+function loss(schema, bytes) {
   const tables = schema?.tables.filter(table => table.type === 'table').length ?? 0;
   return notice(
     'error',
     h(
       'p',
       h('strong', 'All current data will be lost'),
-      tables > 0 && `: ${plural(tables, 'table')}, ${size(live.metric?.database_size)}`,
+      tables > 0 && `: ${plural(tables, 'table')}, ${size(bytes)}`,
       '.',
     ),
     h('p', 'Writes made before the restore completes will also be lost. Stop your applications first.'),
@@ -189,7 +194,8 @@ export function explain(failure, name) {
 
 /** @param {string} ending @returns {string} The file name for a backup taken now. */
 export function backupName(ending) {
-  return `graft-${new Date().toISOString().slice(0, 16).replace('T', '-').replace(':', '')}.${ending}`;
+  const time = new Date().toISOString().slice(0, 16).replace('T', '-').replace(':', '');
+  return `${namedDatabase ?? 'graft'}-${time}.${ending}`;
 }
 
 /** @param {string} text A response body from which to extract the error; the result is empty if there is none. */
