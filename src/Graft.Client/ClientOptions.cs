@@ -92,7 +92,7 @@ public sealed record ClientOptions
             nameof(AttemptTimeout),
             "positive and at most one day"
         );
-        Check(GroupName is null || GroupNames.IsValid(GroupName), nameof(Database), GroupNames.Syntax);
+        Check(Database is null || GroupNames.IsValid(Database), nameof(Database), GroupNames.Syntax);
         Check(Database is null || Group.Value == 1, nameof(Database), "null if Group is set");
         Check(OutagePatience >= TimeSpan.Zero, nameof(OutagePatience), "zero or greater");
         Check(SessionLifetime >= TimeSpan.FromSeconds(1), nameof(SessionLifetime), "at least one second");

@@ -349,6 +349,32 @@ public sealed class ConfigTests : IDisposable
         );
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("shop")]
+    public void An_empty_or_hidden_database_variable_does_not_select_the_default_database(string name)
+    {
+        string path = Path.Join(_home, "client.yml");
+        File.WriteAllText(path, "contexts:\n  prod:\n    cluster: 127.0.0.1:1\n");
+        var terminal = new TestTerminal { Variables = { ["GRAFT_DATABASE"] = name } };
+
+        FailureException refused = Assert.Throws<FailureException>(() =>
+            GraftProgram.Read(["sql", "--config", path, "--context", "prod"], terminal.Terminal)
+        );
+
+        Assert.StartsWith("GRAFT_DATABASE", refused.Failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Opening_another_address_keeps_the_database_of_the_context()
+    {
+        string path = Path.Join(_home, "client.yml");
+        File.WriteAllText(path, "contexts:\n  prod:\n    cluster: 127.0.0.1:1\n    database: shop\n");
+        Invocation run = GraftProgram.Read(["sql", "--config", path, "--context", "prod"], new TestTerminal().Terminal);
+
+        Assert.Equal("shop", run.ForTarget("127.0.0.1:2", isSameCluster: false).Database);
+    }
+
     [Fact]
     public void A_node_uses_environment_variables_unless_flags_override_them()
     {

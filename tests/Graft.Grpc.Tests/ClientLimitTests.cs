@@ -26,6 +26,17 @@ public sealed class ClientLimitTests
         Assert.Single(node.Machine.Applied);
     }
 
+    [Theory]
+    [InlineData("/dev/shop/", null)]
+    [InlineData("/?database=shop", null)]
+    [InlineData("/", "")]
+    public void A_selection_that_would_reach_the_default_database_is_refused(string path, string? database)
+    {
+        var options = new GraftGrpcClientOptions { Addresses = { new Uri($"http://node{path}") }, Database = database };
+
+        Assert.Throws<ArgumentException>(options.Validate);
+    }
+
     [Fact]
     public async Task Later_changes_to_the_options_have_no_effect()
     {

@@ -43,7 +43,7 @@ internal sealed class Invocation
         );
         Shape = new TableFormat(Format, HasHeader, [.. columns], terminal.Screen);
         Seeds = SeedList.Choose(typed.GetValue(globals.Cluster) ?? [], terminal);
-        Selection = DatabaseChoice.Of(typed, DatabaseFlag, terminal.Variable(SettingCatalog.Database.Variable));
+        Selection = DatabaseChoice.Of(typed, DatabaseFlag, terminal.Variable(SettingCatalog.Database.Variable), machine.Variable(SettingCatalog.Database.Variable));
         string? timeout = typed.GetValue(globals.Timeout);
         Timeout =
             timeout is not null ? ReadDuration(timeout, "--timeout")
@@ -283,6 +283,11 @@ internal sealed class Invocation
                 || !(setting.IsOfCluster || setting == SettingCatalog.Context)
             )
         );
+        if (!isContext && DatabaseFlag is null && Selection.Text is { } database)
+        {
+            flags = [.. flags, _globals.Database.Name, database];
+        }
+
         return _globals.ReadOther(
             [Typed.CommandResult.Command.Name, isContext ? "--context" : "-c", target, .. flags, .. ConfigFlag],
             isSameCluster ? _machine : _machine with { IgnoresDefaultLogin = !isContext }

@@ -36,11 +36,14 @@ internal static class DashboardVerb
             },
             async (run, cancellation) =>
             {
+                // The console logs in to the default database.
+                string query = run.Selection.CheckedName is { } database ? $"?db={database}" : "";
+                run = run.ForDatabase(null);
                 using var http = new NodeHttp(run, run.Seeds.Addresses);
                 bool isServed = await IsServedAsync(http, cancellation);
                 string? link = isServed ? await FindLinkAsync(run, http, cancellation) : null;
                 string root = $"{(run.Tls is null ? "http" : "https")}://{http.Node}/";
-                string address = $"{root}{Page}{(link is null ? "" : $"#/login?t={link}")}";
+                string address = $"{root}{Page}{query}{(link is null ? "" : $"#/login?t={link}")}";
                 if (run.IsJson)
                 {
                     await run.Terminal.Out.WriteAsync(JsonText.OfKind("Dashboard", json =>

@@ -51,8 +51,9 @@ public sealed class GraftGrpcClientOptions
             nameof(Addresses),
             "contain only URLs that start with http:// or https://"
         );
+        Check(!Addresses.Any(SelectsDatabase), nameof(Addresses), "not select a database; set Database instead");
         Check(
-            GroupNames.IsDefault(Database) || GroupNames.IsValid(Database),
+            Database is null || GroupNames.IsValid(Database),
             nameof(Database),
             $"be {GroupNames.Syntax}"
         );
@@ -66,6 +67,11 @@ public sealed class GraftGrpcClientOptions
     /// Returns a shallow copy. The address list is shared, and is read only when a client is created.
     /// </summary>
     internal GraftGrpcClientOptions Copy() => (GraftGrpcClientOptions)MemberwiseClone();
+
+    // A channel discards the path and the query, so the calls would reach the default database.
+    private static bool SelectsDatabase(Uri address) =>
+        address.AbsolutePath.StartsWith("/dev/", StringComparison.Ordinal)
+        || address.Query.Contains("database", StringComparison.Ordinal);
 
     private static bool IsTime(TimeSpan time) => time > TimeSpan.Zero && time <= TimeSpan.FromDays(1);
 
