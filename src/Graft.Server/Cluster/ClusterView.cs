@@ -124,6 +124,12 @@ internal sealed class ClusterView
         exchange.Response.StatusCode = StatusCodes.Status301MovedPermanently;
         exchange.Response.Headers.Location =
             $"{exchange.Request.Scheme}://{address}{exchange.Request.Path}{exchange.Request.QueryString}{selector}";
+        if (NamedGroup is not null)
+        {
+            // The same URL may select another database later, or with another header.
+            exchange.Response.Headers.CacheControl = "no-store";
+        }
+
         return true;
     }
 
