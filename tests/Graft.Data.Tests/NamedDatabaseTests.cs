@@ -118,6 +118,20 @@ public sealed class NamedDatabaseTests(NamedDatabaseTests.OwnServer fixture)
     }
 
     [Fact]
+    public async Task A_transaction_scope_on_an_outdated_pool_reaches_the_new_database()
+    {
+        string text = $"{await Server.CreateDatabaseAsync("rescoped", Cancellation)};Enlist=True";
+        await using GraftConnection old = Open(text);
+        old.Run("CREATE TABLE t(a)");
+
+        await RecreateAsync("rescoped");
+        using var scope = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled);
+        await using GraftConnection enlisted = Open(text);
+
+        Assert.Equal(0L, enlisted.Ask(CountTables));
+    }
+
+    [Fact]
     [Trait("Tier", "All")]
     public async Task A_databases_own_account_cannot_drop_it_and_its_pool_follows_the_name()
     {

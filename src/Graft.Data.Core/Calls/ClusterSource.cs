@@ -38,12 +38,12 @@ internal sealed class ClusterSource(
 
     /// <summary>
     /// Returns a client to which a node has recently responded. The caller must call <see cref="Cluster.LeaveAsync"/>
-    /// when done.
+    /// when done. A caller that can't move to a recreated database later passes <paramref name="checksName"/>.
     /// </summary>
     /// <exception cref="ArgumentException">The settings specify no node or are inconsistent.</exception>
     /// <exception cref="GraftException">No node responded, or authentication failed.</exception>
     /// <exception cref="ObjectDisposedException">This instance is disposed.</exception>
-    internal async Task<Cluster> ConnectAsync(CancellationToken cancellation)
+    internal async Task<Cluster> ConnectAsync(CancellationToken cancellation, bool checksName = false)
     {
         cancellation.ThrowIfCancellationRequested();
         if (!settings.Pooling)
@@ -54,7 +54,7 @@ internal sealed class ClusterSource(
         Cluster known = UseNewest();
         try
         {
-            if (await IsReachableAsync(known, cancellation))
+            if (await IsReachableAsync(known, checksName && known.IsNamed, cancellation))
             {
                 return known.IsNamed ? ShareLastWrite(known) : known;
             }
@@ -164,12 +164,12 @@ internal sealed class ClusterSource(
 
     private Cluster Make() => new(settings, time ?? TimeProvider.System, seams);
 
-    private async Task<bool> IsReachableAsync(Cluster known, CancellationToken cancellation)
+    private async Task<bool> IsReachableAsync(Cluster known, bool mustProbe, CancellationToken cancellation)
     {
         try
         {
             await (
-                known.IsFresh || known.IsDropped
+                (known.IsFresh && !mustProbe) || known.IsDropped
                     ? Task.CompletedTask
                     : known.ConnectAsync(known.Id == default ? Timeout : ProbeTimeout, cancellation)
             );

@@ -11,7 +11,8 @@ internal static class SharedClusters
     /// <inheritdoc cref="ClusterSource.ConnectAsync" path="/exception"/>
     internal static async Task<Cluster> ConnectAsync(
         GraftConnectionStringBuilder settings,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        bool checksName = false
     )
     {
         while (true)
@@ -23,7 +24,7 @@ internal static class SharedClusters
             );
             try
             {
-                return await source.ConnectAsync(cancellation);
+                return await source.ConnectAsync(cancellation, checksName);
             }
             catch (ObjectDisposedException)
             {
