@@ -59,6 +59,32 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
     internal ValueTask CatchUpAsync(TimeSpan timeout, CancellationToken cancellation) =>
         host?.CatchUpAsync(timeout, cancellation) ?? ValueTask.CompletedTask;
 
+    /// <summary>Returns whether the cluster has a named database. Only a negative answer needs a quorum.</summary>
+    /// <exception cref="OverloadedException">The lookup timed out.</exception>
+    internal async ValueTask<bool> HasNamedAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        if (!HasNames)
+        {
+            return false;
+        }
+
+        try
+        {
+            // A witness serves no reads, and rules out named databases.
+            GraftNode node = host!.Node;
+            if (node.NamedGroups.List().Count == 0 && node.Group().Members.Find(node.Id) is not { IsWitness: true })
+            {
+                await host.CatchUpAsync(timeout, cancellation);
+            }
+
+            return node.NamedGroups.List().Count > 0;
+        }
+        catch (GraftException)
+        {
+            throw Unresolved();
+        }
+    }
+
     /// <summary>Returns the selected database, or null if a linearizable read shows that it doesn't exist.</summary>
     /// <param name="selector">The name or ID. The ID takes precedence.</param>
     /// <param name="mayBeOutdated">Whether to catch up even if this node has an open database of that name.</param>

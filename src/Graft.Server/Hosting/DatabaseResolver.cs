@@ -6,7 +6,7 @@ namespace Graft.Server;
 /// <summary>Selects the database of an HTTP, libSQL or gRPC request, and logs in to it if it is a named one.</summary>
 /// <remarks>
 /// A request that names another database never reaches the default database's data. Where logins are required, only
-/// administrators learn that a database doesn't exist.
+/// administrators learn which named databases exist.
 /// </remarks>
 internal sealed class DatabaseResolver(ApiServices node)
 {
@@ -65,6 +65,11 @@ internal sealed class DatabaseResolver(ApiServices node)
             bool hasName =
                 _files is null
                 && exchange.Parameters.Find(DatabaseSelector.Parameter) is not (null or OwnDatabase.Name);
+            if ((hasName || DatabaseSelector.HasNamespace(exchange.Request)) && await RefuseIfSingleAsync(exchange))
+            {
+                return null;
+            }
+
             var selector = DatabaseSelector.Of(
                 exchange.Request,
                 hasName,
@@ -86,6 +91,38 @@ internal sealed class DatabaseResolver(ApiServices node)
             await RefuseAsync(exchange, failure);
             return null;
         }
+    }
+
+    // A cluster without named databases refuses a name as release 0.4.0 does, before any login.
+    private async ValueTask<bool> RefuseIfSingleAsync(RequestContext exchange)
+    {
+        const string Advice = "this cluster has only one database; select none, or see graft help database";
+        if (
+            RpcCall.IsCall(exchange.Request)
+            || exchange.Request.Headers.ContainsKey(DatabaseSelector.IdHeader)
+            || exchange.Parameters.Has(DatabaseSelector.IdParameter)
+            || await _access.HasNamedAsync(exchange.Timeout, exchange.Aborted)
+        )
+        {
+            return false;
+        }
+
+        if (DatabaseSelector.HasNamespace(exchange.Request))
+        {
+            var missing = new HranaException(HranaException.NoDatabase, $"namespace not found: {Advice}")
+            {
+                Status = StatusCodes.Status404NotFound,
+            };
+            await RefuseAsync(exchange, missing);
+        }
+        else
+        {
+            string? name = exchange.Parameters.Find(DatabaseSelector.Parameter);
+            var refusal = new RequestRefusedException($"database '{name}' not found: {Advice}");
+            await Failures.RespondAsync(exchange.Http, refusal, node.Cluster.Names);
+        }
+
+        return true;
     }
 
     private async ValueTask<DatabaseServices?> LogInAsync(

@@ -33,9 +33,12 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
-    [Fact]
-    public async Task Another_namespace_is_rejected_on_every_route()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Another_namespace_is_rejected_on_every_route(bool hasNamed)
     {
+        await (hasNamed ? CreateAsync() : Task.CompletedTask);
         (string Path, string Body)[] requests =
         [
             ("/v1/execute", """{"stmt":{"sql":"CREATE TABLE t(a)"}}"""),
@@ -57,7 +60,9 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
             AssertRejected(await Client.PostAsync($"/dev/north{path}", body));
             foreach ((string, string)[] headers in Invalid)
             {
-                Assert.Matches("^400 .*database", await Client.AskAsync(HttpMethod.Post, path, body, headers: headers));
+                Assert.Matches(
+                    hasNamed || headers[0].Item1 == DatabaseSelector.IdHeader ? "^400 .*database" : "^404 .*NAMESPACE_NOT_FOUND",
+                    await Client.AskAsync(HttpMethod.Post, path, body, headers: headers));
             }
 
             foreach (
@@ -65,7 +70,8 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
                     [$"/dev/{path}", $"/dev/north{path}?database=main", $"{path}?database=main&database=north"]
             )
             {
-                Assert.Matches("^400 .*database", await Client.PostAsync(url, body));
+                int status = !hasNamed && url.StartsWith("/dev/", StringComparison.Ordinal) ? 404 : 400;
+                Assert.Matches($"^{status} .*database", await Client.PostAsync(url, body));
             }
         }
 
@@ -80,18 +86,21 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.NotFound, await ConnectAsync("/dev/north"));
     }
 
-    [Fact]
-    public async Task A_database_name_is_rejected_on_every_route()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_database_name_is_rejected_on_every_route(bool hasNamed)
     {
+        await (hasNamed ? CreateAsync() : Task.CompletedTask);
         foreach (Route route in _server.Server.Routes.Concat(_server.Server.Calls))
         {
             foreach (string method in route.Methods.Split(", "))
             {
-                AssertRejected(await Client.AskAsync(new HttpMethod(method), $"{route.Path}?database=north"));
+                Assert.Matches(hasNamed ? "^404 .*NAMESPACE_NOT_FOUND" : "^400 database 'north' not found", await Client.AskAsync(new HttpMethod(method), $"{route.Path}?database=north"));
             }
         }
 
-        Assert.Equal(HttpStatusCode.NotFound, await ConnectAsync("/?database=north"));
+        Assert.Equal(hasNamed ? HttpStatusCode.NotFound : HttpStatusCode.BadRequest, await ConnectAsync("/?database=north"));
         Assert.StartsWith("400", await Client.GetAsync($"{CountTables}&database="), StringComparison.Ordinal);
         Assert.StartsWith("200", await Client.GetAsync("/dump?database=:node:"), StringComparison.Ordinal);
     }
@@ -102,7 +111,6 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         (string, string)[] headers =
         [
             ("x-namespace", "default"),
-            ("X-Namespace", "Main"),
             ("X-Graft-Database-Id", "1"),
             ("x-namespace-bin", "ZGVmYXVsdA"),
             ("x-namespace-bin", "ZGVmYXVsdA=="),
@@ -118,6 +126,19 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         Assert.Equal(HttpStatusCode.SwitchingProtocols, await ConnectAsync("/dev/default"));
         Assert.Contains("\"values\":[[1]]", await Client.GetAsync(CountTables), StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task Other_names_for_the_default_database_require_a_named_one()
+    {
+        AssertRejected(await Client.PostAsync("/dev/Main/v2/pipeline", Pipeline));
+
+        await CreateAsync();
+
+        Assert.Matches("^200", await Client.PostAsync("/dev/Main/v2/pipeline", Pipeline));
+    }
+
+    private async Task CreateAsync() =>
+        Assert.Matches("^200", await Client.PostAsync("/v1/namespaces/south/create?timeout=90s"));
 
     private static void AssertRejected(string response)
     {
