@@ -86,6 +86,11 @@ internal static class DatabasesCommand
             }
 
             await PostAsync(http, $"/db/query?database=d{database}", """["SELECT count(*) FROM t"]""", stop);
+            if (database % 10 == 9)
+            {
+                double busy = cluster.Servers.Sum(static server => server.ProcessorTime.TotalSeconds);
+                await PrintAsync($"{database + 1} after {clock.Elapsed.TotalSeconds:0.0} s, {busy:0.0} s of CPU time");
+            }
         }
 
         await PrintAsync($"{count} databases of {mebibytes} MiB created in {clock.Elapsed.TotalSeconds:0.0} s");
