@@ -146,4 +146,7 @@ public sealed partial class SqliteStateMachine
     /// <summary>Whether requests may carry a <see cref="ConnectionState"/>.</summary>
     internal bool CarriesConnections =>
         Replication == ReplicationMode.Effects && EngineConfig.Current.Rules.CarriesConnections;
+
+    /// <inheritdoc cref="StatisticsSchedule.OnShortLoad"/>
+    internal void OnShortLoad() => _services.Upkeep.Statistics.OnShortLoad();
 }

@@ -69,6 +69,22 @@ public sealed class OptimizeTests
         );
 
     [Fact]
+    public void A_short_script_that_a_follower_has_loaded_is_analyzed_too() =>
+        Play(
+            static async (world, at) =>
+            {
+                await at("a").SetClusterSettingAsync(ClusterSetting.OptimizeInterval, TimeSpan.FromDays(1));
+                await world.World.DelayAsync(Interval);
+
+                await WriteAsync(at("b"), Create + Fill("i, 1", 100));
+                at("b").Machine.OnShortLoad();
+                await world.World.DelayAsync(Interval);
+
+                Assert.Equal("'s'", await QueryAsync(at("c"), Analyzed));
+            }
+        );
+
+    [Fact]
     public void A_drained_table_keeps_its_statistics() =>
         Play(
             static async (world, at) =>

@@ -44,6 +44,7 @@ internal sealed partial class DataApi
             body.Span.StartsWith(D1Head),
             counters.Note
         );
+        database.Machine?.OnShortLoad();
     }
 
     /// <summary>Executes a SQL script that is too long for a single command, atomically.</summary>

@@ -21,6 +21,7 @@ internal sealed class StatisticsSchedule(QueryService queries, TimeProvider time
     private TimeSpan? _interval;
     private TimeSpan _retry = RetryMin;
     private long _commands;
+    private bool _hasOwnLoad;
     private bool _isDisposed;
 
     public void Dispose()
@@ -47,6 +48,19 @@ internal sealed class StatisticsSchedule(QueryService queries, TimeProvider time
             {
                 Schedule(before is null || before == interval ? AfterStart : AfterLoad);
             }
+        }
+    }
+
+    /// <summary>
+    /// Schedules an update after a load that was an ordinary write. Only this node knows of that load, so it proposes
+    /// the update even as a follower.
+    /// </summary>
+    internal void OnShortLoad()
+    {
+        lock (_gate)
+        {
+            (_retry, _hasOwnLoad) = (RetryMin, true);
+            Schedule(AfterLoad);
         }
     }
 
@@ -92,13 +106,14 @@ internal sealed class StatisticsSchedule(QueryService queries, TimeProvider time
     private async Task RunAsync()
     {
         CallerContext.Leave();
-        (ITimer? Timer, long Commands) before;
+        (ITimer? Timer, long Commands, bool HasOwnLoad) before;
         lock (_gate)
         {
-            before = (_timer, _commands);
+            before = (_timer, _commands, _hasOwnLoad);
+            _hasOwnLoad = false;
         }
 
-        bool isNeeded = _group is not { } group || await ProposeIfNeededAsync(group);
+        bool isNeeded = _group is not { } group || await ProposeIfNeededAsync(group, before.HasOwnLoad);
         lock (_gate)
         {
             if (_timer is null || _timer != before.Timer)
@@ -120,12 +135,12 @@ internal sealed class StatisticsSchedule(QueryService queries, TimeProvider time
     }
 
     // Returns false if no table needs statistics.
-    private async Task<bool> ProposeIfNeededAsync(GraftGroup group)
+    private async Task<bool> ProposeIfNeededAsync(GraftGroup group, bool hasOwnLoad)
     {
         bool isNeeded = true;
         try
         {
-            if (group.HasLeaderRole)
+            if (hasOwnLoad || group.HasLeaderRole)
             {
                 await group.AskAsync(
                     token => queries.ReadInternalAsync(QueryPrincipal.Own, Check, token),
@@ -136,7 +151,7 @@ internal sealed class StatisticsSchedule(QueryService queries, TimeProvider time
                 );
             }
 
-            if (isNeeded && group.HasLeaderRole)
+            if (isNeeded && (hasOwnLoad || group.HasLeaderRole))
             {
                 byte[] command = [SqlFormat.Version, (byte)SqlCommandKind.Optimize];
                 await group.WriteOwnedAsync(command, default, CancellationToken.None);
