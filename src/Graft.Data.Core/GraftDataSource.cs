@@ -80,7 +80,9 @@ public sealed class GraftDataSource : DbDataSource
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        Cluster cluster = await MapFailureAsync(new ValueTask<Cluster>(Clusters.ConnectAsync(cancellationToken, checksName: true)));
+        Cluster cluster = await MapFailureAsync(
+            new ValueTask<Cluster>(Clusters.ConnectAsync(cancellationToken, checksName: true))
+        );
         try
         {
             await using IAsyncEnumerator<(IReadOnlyList<RowChange> Changes, long? Position)> pages = cluster

@@ -90,6 +90,6 @@ public sealed partial class SqliteStateMachine
                 cancellation
             )
             : ValueTask.FromResult(
-                ChangePage.Encode(HasAgreed ? ChangeErrors.StatementReplication : ChangeErrors.Disabled)
+                ChangePage.Encode(HasAgreed ? ChangeErrors.StatementReplication : ChangeErrors.Disabled())
             );
 }

@@ -422,7 +422,9 @@ internal sealed class ClusterArchiver : IAsyncDisposable
 
     private async Task<TimeSpan> MaintainAsync(CancellationToken cancellation)
     {
-        await GroupRound.RunAsync(_groups(), group => UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation));
+        await GroupRound.RunAsync(_groups(), group =>
+            UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation)
+        );
         return MaintenanceInterval;
     }
 

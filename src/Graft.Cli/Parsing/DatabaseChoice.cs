@@ -64,7 +64,8 @@ internal sealed record DatabaseChoice(string? Text, GroupId? Id = null)
         // An empty value is usually an unset shell variable, which must not select the default database.
         string verb = command.Command.Name;
         return flag is "" ? throw Failure.Usage("--database: expected a name, found an empty value")
-            : AppliesTo(verb) ? new DatabaseChoice(flag ?? CheckVariable(configured is "" ? null : configured, variable))
+            : AppliesTo(verb)
+                ? new DatabaseChoice(flag ?? CheckVariable(configured is "" ? null : configured, variable))
             : flag is null || verb is "config" or "status" ? None
             : throw Failure.Usage($"--database doesn't apply to graft {verb}", $"graft help {verb}");
     }

@@ -43,7 +43,12 @@ internal sealed class Invocation
         );
         Shape = new TableFormat(Format, HasHeader, [.. columns], terminal.Screen);
         Seeds = SeedList.Choose(typed.GetValue(globals.Cluster) ?? [], terminal);
-        Selection = DatabaseChoice.Of(typed, DatabaseFlag, terminal.Variable(SettingCatalog.Database.Variable), machine.Variable(SettingCatalog.Database.Variable));
+        Selection = DatabaseChoice.Of(
+            typed,
+            DatabaseFlag,
+            terminal.Variable(SettingCatalog.Database.Variable),
+            machine.Variable(SettingCatalog.Database.Variable)
+        );
         string? timeout = typed.GetValue(globals.Timeout);
         Timeout =
             timeout is not null ? ReadDuration(timeout, "--timeout")

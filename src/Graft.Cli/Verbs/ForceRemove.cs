@@ -331,8 +331,14 @@ internal static class ForceRemove
     private static string[] DescribeLostGroups(RecoveryPlan recovery) =>
         recovery.LostGroups.IsEmpty
             ? []
-            : [$"{Name(recovery, recovery.LostGroups)} can't be recovered: no survivor has the data",
-            .. recovery.LostGroups.Where(GroupNames.IsAssigned).Select(static id => $"before you restore it, run: graft database drop --database-id {id.Value} --force"),
+            :
+            [
+                $"{Name(recovery, recovery.LostGroups)} can't be recovered: no survivor has the data",
+                .. recovery
+                    .LostGroups.Where(GroupNames.IsAssigned)
+                    .Select(static id =>
+                        $"before you restore it, run: graft database drop --database-id {id.Value} --force"
+                    ),
             ];
 
     private static void WriteJson(

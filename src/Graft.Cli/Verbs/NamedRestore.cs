@@ -306,7 +306,12 @@ internal sealed class NamedRestore(
     }
 
     // Only the state proves completion, because an application may create tables before the load.
-    private async Task<string> FinishAsync(Invocation run, string given, RestoreItem item, CancellationToken cancellation)
+    private async Task<string> FinishAsync(
+        Invocation run,
+        string given,
+        RestoreItem item,
+        CancellationToken cancellation
+    )
     {
         string result = await replace(run, given, item with { IsCreated = true }, cancellation);
         await DatabaseCalls.SetAsync(run, """{"restoring":false}""", cancellation);

@@ -52,11 +52,7 @@ public sealed class GraftGrpcClientOptions
             "contain only URLs that start with http:// or https://"
         );
         Check(!Addresses.Any(SelectsDatabase), nameof(Addresses), "not select a database; set Database instead");
-        Check(
-            Database is null || GroupNames.IsValid(Database),
-            nameof(Database),
-            $"be {GroupNames.Syntax}"
-        );
+        Check(Database is null || GroupNames.IsValid(Database), nameof(Database), $"be {GroupNames.Syntax}");
         Check(Database is null || Group == GraftNode.DefaultGroup, nameof(Database), "be null if Group is set");
         Check(IsTime(DefaultTimeout), nameof(DefaultTimeout), "be positive and at most one day");
         Check(IsTime(AttemptTimeout), nameof(AttemptTimeout), "be positive and at most one day");

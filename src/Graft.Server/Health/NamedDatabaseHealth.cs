@@ -107,7 +107,9 @@ internal sealed class NamedDatabaseHealth(ClusterView cluster, TimeProvider time
     {
         DatabaseInfo[] unfinished =
         [
-            .. all.Where(static each => each.Phase is DatabasePhase.Creating or DatabasePhase.Restoring or DatabasePhase.Dropping),
+            .. all.Where(static each =>
+                each.Phase is DatabasePhase.Creating or DatabasePhase.Restoring or DatabasePhase.Dropping
+            ),
         ];
         Dictionary<(GroupId, DatabasePhase), long> since = _unfinished = unfinished.ToDictionary(
             static each => (each.Id, each.Phase),

@@ -57,7 +57,10 @@ internal sealed class RequestAudit(NodeEvents? events)
         request += exchange.Database is { } database ? $" in database {database.Name}" : "";
         string? action = route.IsBackup ? AuditEvent.Backup : exchange.AuditAction;
         new AuditEvent(
-            AuditEvent.UserOf(exchange.Caller.Login, exchange.Caller.IsExternal ? exchange.Caller.Name : exchange.Caller.AccountName),
+            AuditEvent.UserOf(
+                exchange.Caller.Login,
+                exchange.Caller.IsExternal ? exchange.Caller.Name : exchange.Caller.AccountName
+            ),
             connection.RemoteIpAddress is { } ip ? new IPEndPoint(ip, connection.RemotePort).ToString() : "unknown",
             action is null ? request : $"{action} ({request})"
         ).Write(events, outcome);

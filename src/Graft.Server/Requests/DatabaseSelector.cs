@@ -83,7 +83,10 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
     /// <summary>Returns whether a header selects a namespace other than exactly <c>default</c>.</summary>
     internal static bool HasNamespace(HttpRequest request) =>
         (request.Headers[Header] is { Count: > 0 } names && names.Any(static each => each != DatabaseNames.Default))
-        || (request.Headers[BinaryHeader] is { Count: > 0 } encoded && encoded.Any(static each => each is not ("ZGVmYXVsdA" or "ZGVmYXVsdA==")));
+        || (
+            request.Headers[BinaryHeader] is { Count: > 0 } encoded
+            && encoded.Any(static each => each is not ("ZGVmYXVsdA" or "ZGVmYXVsdA=="))
+        );
 
     /// <summary>Reads all selectors of a request.</summary>
     /// <param name="request">The request.</param>

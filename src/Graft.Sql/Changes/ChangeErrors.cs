@@ -12,8 +12,12 @@ internal static class ChangeErrors
     internal static ChangeStreamException StatementReplication =>
         Of(ChangeStreamError.StatementReplication, NeedsEffects);
 
-    internal static ChangeStreamException Disabled =>
-        Of(ChangeStreamError.Disabled, "row changes are off; turn them on with 'graft configuration set changes=on'");
+    internal static ChangeStreamException Disabled(string? database = null) =>
+        Of(
+            ChangeStreamError.Disabled,
+            "row changes are off; turn them on with "
+                + $"'graft configuration set changes=on{DatabaseNames.FlagOf(database)}'"
+        );
 
     internal static ChangeStreamException CopyLost =>
         Of(

@@ -27,7 +27,8 @@ internal readonly record struct DatabaseChange(DatabaseChangeKind Kind, string N
         Kind switch
         {
             DatabaseChangeKind.Open => state ?? new DatabaseState(Name, IsRetired: false, MaxBytes),
-            DatabaseChangeKind.OpenForRestore => state ?? new DatabaseState(Name, IsRetired: false, MaxBytes) { IsRestoring = true },
+            DatabaseChangeKind.OpenForRestore => state
+                ?? new DatabaseState(Name, IsRetired: false, MaxBytes) { IsRestoring = true },
             DatabaseChangeKind.EndRestore => state is null ? null : state with { IsRestoring = false },
             DatabaseChangeKind.Resize => state is null ? null : state with { MaxBytes = MaxBytes },
             _ => new DatabaseState(state?.Name ?? Name, IsRetired: true, state?.MaxBytes ?? 0),

@@ -26,7 +26,10 @@ internal sealed record DatabaseState(string Name, bool IsRetired, long MaxBytes)
 
     internal string ToText()
     {
-        string phase = IsRetired ? "retired" : IsRestoring ? "restoring" : "open";
+        string phase =
+            IsRetired ? "retired"
+            : IsRestoring ? "restoring"
+            : "open";
         return string.Create(CultureInfo.InvariantCulture, $"{phase} {MaxBytes} {Name}");
     }
 }

@@ -175,7 +175,12 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         }
     }
 
-    private async Task<GroupCreation> RegisterAndOpenAsync(string name, byte[] settings, Guid request, Attempts attempts)
+    private async Task<GroupCreation> RegisterAndOpenAsync(
+        string name,
+        byte[] settings,
+        Guid request,
+        Attempts attempts
+    )
     {
         GroupCreation? creation = null;
         try

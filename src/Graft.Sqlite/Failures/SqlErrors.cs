@@ -307,8 +307,8 @@ internal partial class SqlErrors
         $"the request is too expensive: it exceeded its budget of {steps} steps (large values cost extra steps); "
         + "do less in one request"
         + (steps < SqlRequest.StepBudgetMax ? ", raise the budget (step_budget over HTTP)" : "")
-        + $", or limit writes by time instead with 'graft configuration set write-time-limit=60s{flag}', which requires "
-        + "effects replication. Nothing was applied";
+        + $", or limit writes by time instead with 'graft configuration set write-time-limit=60s{flag}', which "
+        + "requires effects replication. Nothing was applied";
 
     internal virtual string NestedTooDeeply =>
         "the request is too expensive: views or common table expressions are nested more than 1,000 levels deep; "

@@ -44,7 +44,7 @@ internal static class ChangeReader
     {
         if (ChangeTable.ReadRetention(connection) is null)
         {
-            throw ChangeErrors.Disabled;
+            throw ChangeErrors.Disabled(SizeLimit.ReadState(connection)?.Name);
         }
     }
 

@@ -43,7 +43,10 @@ internal readonly record struct ChangeSpace(
         }
 
         long kibibytes = Math.Max(ChangeRetention.BytesMin, bytes / 2) >> 10;
-        string lower = string.Create(CultureInfo.InvariantCulture, $"'graft configuration set changes={kibibytes}KiB{flag}'");
+        string lower = string.Create(
+            CultureInfo.InvariantCulture,
+            $"'graft configuration set changes={kibibytes}KiB{flag}'"
+        );
         string history = $"The data includes {DiskUsage.Format(bytes)} of retained row changes";
         return Slowest is { Name: var name } slowest && slowest.Progress.Position < Retained!.NewestPosition
             ? $"{history}, and webhook {name} is behind. To discard its changes, run "

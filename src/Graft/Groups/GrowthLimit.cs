@@ -75,7 +75,10 @@ internal sealed class GrowthLimit(DiskGovernor governor, GroupId group, RaftCore
 
     /// <summary>Returns the limit as it will be once this many more bytes have been freed.</summary>
     internal long Estimate(in DiskBudget budget, long freedBytes) =>
-        budget.StateBytesMax(_reclaimableBytes + freedBytes - governor.Ledger.SumUnsavedBytes(except: group), governor.Ledger.LargestSnapshotCost(except: group));
+        budget.StateBytesMax(
+            _reclaimableBytes + freedBytes - governor.Ledger.SumUnsavedBytes(except: group),
+            governor.Ledger.LargestSnapshotCost(except: group)
+        );
 
     /// <summary>Records that growth was refused. One oversized write doesn't make the disk full.</summary>
     internal void OnRefused(in DiskBudget budget, Instant now)

@@ -195,7 +195,14 @@ public sealed class NamedRestoreTests : IDisposable
         await CreateAsync("shop", "ann");
         await RunAsync("database", "drop", "shop", "--yes");
         CancellationToken token = TestContext.Current.CancellationToken;
-        await server.Databases!.Lifecycle.CreateAsync("copy", 64 << 20, Guid.Empty, HangLimit.Duration, token, isRestoring: true);
+        await server.Databases!.Lifecycle.CreateAsync(
+            "copy",
+            64 << 20,
+            Guid.Empty,
+            HangLimit.Duration,
+            token,
+            isRestoring: true
+        );
         string[] restore = ["restore", _archive, "--database", "shop", "--as", "copy"];
 
         Assert.Contains("restoring", (await RunAsync("database", "list")).Out, StringComparison.Ordinal);

@@ -61,8 +61,11 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
             foreach ((string, string)[] headers in Invalid)
             {
                 Assert.Matches(
-                    hasNamed || headers[0].Item1 == DatabaseSelector.IdHeader ? "^400 .*database" : "^404 .*NAMESPACE_NOT_FOUND",
-                    await Client.AskAsync(HttpMethod.Post, path, body, headers: headers));
+                    hasNamed || headers[0].Item1 == DatabaseSelector.IdHeader
+                        ? "^400 .*database"
+                        : "^404 .*NAMESPACE_NOT_FOUND",
+                    await Client.AskAsync(HttpMethod.Post, path, body, headers: headers)
+                );
             }
 
             foreach (
@@ -96,11 +99,17 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         {
             foreach (string method in route.Methods.Split(", "))
             {
-                Assert.Matches(hasNamed ? "^404 .*NAMESPACE_NOT_FOUND" : "^400 database 'north' not found", await Client.AskAsync(new HttpMethod(method), $"{route.Path}?database=north"));
+                Assert.Matches(
+                    hasNamed ? "^404 .*NAMESPACE_NOT_FOUND" : "^400 database 'north' not found",
+                    await Client.AskAsync(new HttpMethod(method), $"{route.Path}?database=north")
+                );
             }
         }
 
-        Assert.Equal(hasNamed ? HttpStatusCode.NotFound : HttpStatusCode.BadRequest, await ConnectAsync("/?database=north"));
+        Assert.Equal(
+            hasNamed ? HttpStatusCode.NotFound : HttpStatusCode.BadRequest,
+            await ConnectAsync("/?database=north")
+        );
         Assert.StartsWith("400", await Client.GetAsync($"{CountTables}&database="), StringComparison.Ordinal);
         Assert.StartsWith("200", await Client.GetAsync("/dump?database=:node:"), StringComparison.Ordinal);
     }

@@ -96,6 +96,16 @@ public sealed partial class ConsolePageTests : IAsyncLifetime
         Assert.False(isFixed);
     }
 
+    [Theory]
+    [InlineData("/dev/shop/ui/", "../../../ui/?db=shop")]
+    [InlineData("/dev/default/ui", "../../ui/")]
+    public async Task The_console_moves_a_database_from_its_path_to_its_query(string path, string expected)
+    {
+        using HttpResponseMessage response = await GetAsync(path);
+
+        Assert.Equal(expected, response.Headers.Location?.OriginalString);
+    }
+
     [Fact]
     public async Task The_console_can_be_disabled()
     {

@@ -96,9 +96,11 @@ public sealed class DatabaseOperationsTests
         await using SqliteServer server = await SqliteServer.StartAsync();
         await CreateAsync(server, "shop");
 
-        string response = await server.Client.PostAsync(
+        string response = await server.Client.AskAsync(
+            HttpMethod.Post,
             $"/db/load?database=shop&{Timeout}",
-            "CREATE TABLE u(a PRIMARY KEY, b REFERENCES u); INSERT INTO u VALUES (1, 2);"
+            "CREATE TABLE u(a PRIMARY KEY, b REFERENCES u); INSERT INTO u VALUES (1, 2);",
+            "text/plain"
         );
 
         Assert.Contains("graft restore FILE --database shop", response, StringComparison.Ordinal);
