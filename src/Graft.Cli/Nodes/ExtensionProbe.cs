@@ -105,6 +105,7 @@ internal static class ExtensionProbe
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
+            UseShellExecute = false,
         };
         string? verdict = null;
         child.OutputDataReceived += (_, line) => verdict ??= line.Data?.Split(Marker, 2).ElementAtOrDefault(1);
