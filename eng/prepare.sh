@@ -35,7 +35,13 @@ install_npm() {
 }
 
 install_debian() {
-  dpkg --status "$@" >/dev/null || DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"
+  ! dpkg --status "$@" >/dev/null 2>&1 || return 0
+  if ((EUID != 0)); then
+    echo "These tests need system packages. Run: sudo apt-get install --no-install-recommends $*" >&2
+    exit 1
+  fi
+  apt-get update -qq || true
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends -o DPkg::Lock::Timeout=300 "$@"
 }
 
 # Extracts Debian packages without starting their services.
@@ -150,7 +156,8 @@ mkdir -p artifacts/prepared
 for item in "$@"; do
   rm -f "artifacts/prepared/$item"
   case $item in
-    archive | deb | image | tool | nuget | released-deb-* | promtool | mediawiki | spatialite | gitea | wagtail | identity)
+    archive | deb | image | tool | nuget | released-deb-* | promtool | mediawiki | spatialite | \
+      gitea | wagtail | identity)
       # On other platforms, the tests that need these are skipped.
       [[ $(uname -sm) == "Linux x86_64" ]] || continue
       ;;
