@@ -192,10 +192,13 @@ internal sealed class DatabasesApi(ClusterView cluster)
         try
         {
             DatabaseInfo done = await operation;
-            await RespondAsync(
-                exchange,
-                new JsonObject { ["name"] = done.Name, ["id"] = DatabaseSelector.Format(done.Id) }
-            );
+            var response = new JsonObject { ["name"] = done.Name, ["id"] = DatabaseSelector.Format(done.Id) };
+            if (done.Phase == DatabasePhase.Restoring)
+            {
+                response["restoring"] = true;
+            }
+
+            await RespondAsync(exchange, response);
         }
         catch (DatabaseException unfinished) when (unfinished.Error == DatabaseError.Unfinished)
         {

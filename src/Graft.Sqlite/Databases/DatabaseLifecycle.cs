@@ -71,7 +71,18 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
                 case GroupCreationOutcome.Created when host.Find(id) is { IsRetired: true }:
                     throw Unfinished($"The database '{name}' is still being dropped. Try again after the drop.");
                 case GroupCreationOutcome.Created:
-                    return Describe(id) with { Name = name };
+                    // A repeated restore replaces the data unless it is finished, so the phase must not be stale.
+                    if (isRestoring && host.Find(id) is { Group: var group })
+                    {
+                        await attempts.RetryAsync(async () =>
+                            await group.WaitAsync(ReadConsistency.Linearizable, attempts.Left, cancellation)
+                        );
+                    }
+
+                    return Describe(id) with
+                    {
+                        Name = name,
+                    };
                 case GroupCreationOutcome.NameTaken when host.Find(id) is { IsOpen: true }:
                     throw Exists(name);
                 case GroupCreationOutcome.LimitReached:
