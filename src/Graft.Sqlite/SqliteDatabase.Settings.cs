@@ -272,10 +272,17 @@ public sealed partial class SqliteDatabase
                 _ = RepairAsync(repair, cancellation);
             }
 
-            await Machine.Time.PauseAsync(OfferInterval, cancellation);
+            await Machine.Time.PauseAsync(TimeUntilNextRound(), cancellation);
         }
 
         Machine.Budgets.EndUpgrade(this);
+    }
+
+    // The rounds of additional groups coincide, so that 200 idle databases wake the node once a second, not 200 times.
+    private TimeSpan TimeUntilNextRound()
+    {
+        double phase = Math.IEEERemainder(Machine.Time.GetElapsedTime(0) / OfferInterval, 1);
+        return Group.Id == GraftNode.DefaultGroup ? OfferInterval : OfferInterval * (1 - phase);
     }
 
     private async Task RepairAsync(SqlRequest repair, CancellationToken cancellation)
