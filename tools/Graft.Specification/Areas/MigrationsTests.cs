@@ -1,6 +1,7 @@
 using Microsoft.EntityFrameworkCore.Metadata;
 using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Migrations.Operations;
+using Microsoft.Extensions.Logging;
 
 namespace Graft.Specification;
 
@@ -60,6 +61,27 @@ public class MigrationsInfrastructureTests(MigrationsInfrastructureTests.Setup s
 
     [ConditionalFact(Skip = OldModels)]
     public override void Can_diff_against_2_1_ASP_NET_Identity_model() { }
+
+    // The inherited test doesn't await BeginTransactionAsync, so it passes only where that completes synchronously.
+    // Graft waits for the write lock. This version awaits the call, and also checks the rollback.
+    public override async Task Can_apply_two_migrations_in_transaction_async()
+    {
+        await using DbContext context = Fixture.CreateContext();
+        DatabaseFacade database = context.Database;
+        await database.EnsureDeletedAsync();
+
+        await using (await database.BeginTransactionAsync())
+        {
+            await database.MigrateAsync("Migration1");
+            await database.MigrateAsync("Migration2");
+            Assert.Equal(database.GetMigrations().Take(2), await database.GetAppliedMigrationsAsync());
+        }
+
+        Assert.Empty(await database.GetAppliedMigrationsAsync());
+        Assert.Contains(Fixture.TestSqlLoggerFactory.Log, static line =>
+            line.Id == RelationalEventId.MigrationsUserTransactionWarning && line.Level == LogLevel.Warning
+        );
+    }
 
     protected override async Task ExecuteSqlAsync(string value)
     {
