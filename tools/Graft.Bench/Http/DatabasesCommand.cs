@@ -10,7 +10,7 @@ namespace Graft.Bench.Http;
 internal static class DatabasesCommand
 {
     private const string Usage = """
-        usage: ./bench databases [--databases N] [--mebibytes N] [--seconds N]
+        usage: ./bench databases [--databases N] [--mebibytes N] [--seconds N] [--cycles N]
 
         Creates named databases on three servers with --memory 2GiB. Measures each idle server, the delay that a long
         write causes in another database, transactions that hold the write lock for 20 ms on one and on 16 databases,
@@ -19,6 +19,7 @@ internal static class DatabasesCommand
           --databases N  the number of databases, at least 16 (default: 200)
           --mebibytes N  the data in each; needs up to ten times the total in disk space (default: 0)
           --seconds N    the duration of each measurement (default: 10)
+          --cycles N     instead, creates and drops a database N times, and measures what remains (default: 0)
         """;
 
     private const int Clients = 16;
@@ -37,6 +38,7 @@ internal static class DatabasesCommand
             ["--databases"] = 200,
             ["--mebibytes"] = 0,
             ["--seconds"] = 10,
+            ["--cycles"] = 0,
         };
         return await NumberOptions.ReadAsync(args, sizes, Usage)
             ?? await StoppableRun.RunAsync(async stop =>
@@ -46,13 +48,15 @@ internal static class DatabasesCommand
                 {
                     await using var cluster = (OwnHttpCluster)
                         await OwnHttpCluster.StartAsync(root, otherBuild: null, ["--memory", "2GiB"], stop);
-                    return await MeasureAsync(
-                        cluster,
-                        Math.Max(Clients, sizes["--databases"]),
-                        sizes["--mebibytes"],
-                        TimeSpan.FromSeconds(sizes["--seconds"]),
-                        stop
-                    );
+                    return sizes["--cycles"] > 0
+                        ? await MeasureCyclesAsync(cluster, root, sizes["--cycles"], stop)
+                        : await MeasureAsync(
+                            cluster,
+                            Math.Max(Clients, sizes["--databases"]),
+                            sizes["--mebibytes"],
+                            TimeSpan.FromSeconds(sizes["--seconds"]),
+                            stop
+                        );
                 }
                 finally
                 {
@@ -107,6 +111,50 @@ internal static class DatabasesCommand
         return FormattableString.Invariant(
             $"all databases accepted a write {clock.Elapsed.TotalSeconds:0.0} s after the kill"
         );
+    }
+
+    private static async Task<string> MeasureCyclesAsync(
+        OwnHttpCluster cluster,
+        string root,
+        int count,
+        CancellationToken stop
+    )
+    {
+        using var http = new HttpClient { BaseAddress = cluster.Leader };
+        TimeSpan before = await MeasureRestartAsync(cluster, stop);
+        for (int cycle = 1; cycle <= count; cycle++)
+        {
+            await PostAsync(http, "/api/v1/databases", """{"name":"d0"}""", stop);
+            await WriteAsync(http, 0, "CREATE TABLE t(v)", stop);
+            await PostAsync(http, "/db/query?database=d0", """["SELECT count(*) FROM t"]""", stop);
+            using HttpResponseMessage dropped = await http.DeleteAsync(
+                new Uri("/v1/namespaces/d0", UriKind.Relative),
+                stop
+            );
+            dropped.EnsureSuccessStatusCode();
+            if (cycle % 100 == 0 || cycle == count)
+            {
+                // Followers delete their files after the response.
+                await Task.Delay(TimeSpan.FromSeconds(2), stop);
+                (long bytes, int threads, int open) = cluster.Servers[0].Resources;
+                FileSystemInfo[] paths = new DirectoryInfo(root).GetFileSystemInfos("*", SearchOption.AllDirectories);
+                long stored = paths.OfType<FileInfo>().Sum(static file => file.Length);
+                await PrintAsync($"after {cycle}: the leader has {bytes >> 20} MiB, {threads} threads, {open} files");
+                await PrintAsync($"  all nodes store {stored >> 20} MiB in {paths.Length} files and directories");
+            }
+        }
+
+        TimeSpan after = await MeasureRestartAsync(cluster, stop);
+        return FormattableString.Invariant(
+            $"a restart took {before.TotalSeconds:0.0} s before, {after.TotalSeconds:0.0} s after"
+        );
+    }
+
+    private static async Task<TimeSpan> MeasureRestartAsync(OwnHttpCluster cluster, CancellationToken stop)
+    {
+        var clock = Stopwatch.StartNew();
+        await cluster.RestartAsync(node: 2, stop);
+        return clock.Elapsed;
     }
 
     private static async Task MeasureIdleAsync(OwnHttpCluster cluster, TimeSpan duration, CancellationToken stop)

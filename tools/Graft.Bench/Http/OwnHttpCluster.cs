@@ -6,6 +6,7 @@ namespace Graft.Bench.Http;
 internal sealed class OwnHttpCluster : IHttpCluster
 {
     private const int Nodes = 3;
+    private const string AnyPort = "127.0.0.1:0";
 
     private readonly List<ServerChild> _servers = [];
 
@@ -69,7 +70,7 @@ internal sealed class OwnHttpCluster : IHttpCluster
                     [
                         program,
                         "start",
-                        "127.0.0.1:0",
+                        AnyPort,
                         .. peer,
                         "--data",
                         Path.Join(root, $"own{node}"),
@@ -95,6 +96,18 @@ internal sealed class OwnHttpCluster : IHttpCluster
             await cluster.DisposeAsync();
             throw;
         }
+    }
+
+    /// <summary>Kills a server, starts it again at the same address, and waits until it is ready.</summary>
+    internal async Task RestartAsync(int node, CancellationToken cancellation)
+    {
+        string[] arguments =
+        [
+            .. _servers[node].Arguments.Select(word => word == AnyPort ? Urls[node].Authority : word),
+        ];
+        await _servers[node].DisposeAsync();
+        _servers[node] = ServerChild.Start("dotnet", arguments);
+        await _servers[node].ReadLineAsync(cancellation);
     }
 
     public async ValueTask DisposeAsync()

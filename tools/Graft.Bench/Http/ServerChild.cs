@@ -46,6 +46,8 @@ internal sealed class ServerChild : IAsyncDisposable
         }
     }
 
+    internal IEnumerable<string> Arguments => _process.StartInfo.ArgumentList;
+
     internal void Kill() => _process.Kill();
 
     /// <summary>Starts a server process.</summary>
