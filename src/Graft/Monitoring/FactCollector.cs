@@ -73,7 +73,7 @@ internal sealed class FactCollector(NodeRuntime runtime, LeaderRequests leaders,
         && group.Id != pageGroup
         && !IsInTransition(group)
         && group.View is { Removed: null } and ({ Role: Role.Leader } or { Leader: null })
-        && group.View.Membership.Contains(runtime.Identity.Node);
+        && (group.View.Membership.Contains(runtime.Identity.Node) || runtime.IsMissingSinceRecovery(group));
 
     // A database that is being created or dropped has no leader for a moment.
     private bool IsInTransition(GroupActor group) =>

@@ -44,7 +44,7 @@ internal sealed class NodeFitness(NodeRuntime runtime)
         group.Fitness.IsHaltedEverywhere
         || (
             (group.Fitness.IsUnstarted || (GroupNames.IsAssigned(group.Id) && group.View.Leader is null))
-            && group.View.Membership.Contains(runtime.Identity.Node)
+            && (group.View.Membership.Contains(runtime.Identity.Node) || runtime.IsMissingSinceRecovery(group))
             && HasSettled(group)
             && runtime.Find(GroupRegistry.First) is { View.Leader: not null } first
             && HasSettled(first)

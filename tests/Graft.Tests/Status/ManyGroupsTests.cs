@@ -35,6 +35,33 @@ public sealed class ManyGroupsTests
         });
 
     [Fact]
+    public void A_node_cannot_restart_while_a_named_group_needs_its_vote() =>
+        MemoryCluster.Play(async world =>
+        {
+            world.Others = static (_, _) => new TestMachine();
+            await world.StartThreeAsync();
+            await CreateAsync(world.Nodes["a"], 1);
+            GraftGroup group = await CreateAsync(world.Nodes["a"], 2);
+            Assert.Empty(await ListObstaclesAsync());
+
+            world.Nodes["b"].Runtime.Find(group.Id)!.Abandon("The test stopped this replica.");
+            await group.WriteAsync("x"u8.ToArray(), default, Token);
+
+            Assert.Contains("writes would stop in database d2", await ListObstaclesAsync(), StringComparison.Ordinal);
+
+            async Task<string> ListObstaclesAsync()
+            {
+                await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+                HealthReport health = (await world.Nodes["a"].Health.SampleAsync()).Health;
+                return string.Concat(
+                    from each in health.ForRestart(world.Nodes["c"].Id)
+                    where each.FailsCheck
+                    select each.Reason
+                );
+            }
+        });
+
+    [Fact]
     public void A_group_does_not_offer_the_space_that_another_has_promised() =>
         MemoryCluster.Play(async world =>
         {
