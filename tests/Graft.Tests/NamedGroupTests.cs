@@ -10,6 +10,7 @@ public sealed class NamedGroupTests
     // The groups that each node's host has files of.
     private readonly HashSet<(string Node, GroupId Group)> _files = [];
     private int _requests;
+    private TimeSpan _flushTime;
 
     private static CancellationToken Token => CancellationToken.None;
 
@@ -128,6 +129,51 @@ public sealed class NamedGroupTests
             Assert.Equal("2:x"u8.ToArray(), await WriteAsync(node, kept));
         });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_survivor_that_missed_a_creation_or_a_deletion_rejoins_after_a_recovery(bool missesCreation) =>
+        Play(async world =>
+        {
+            await world.StartAsync("d", "a");
+            GroupId first = await CreateAsync(world.Nodes["c"], "first");
+            await world.StopAsync("c");
+            await (missesCreation ? CreateAsync(world.Nodes["a"], "second") : DeleteAsync(world.Nodes["a"], first));
+            await StopAllAsync(world);
+
+            ClusterRecovery.Plan([world.Disks["a"], world.Disks["c"]]).Apply();
+            GraftNode source = await world.StartAsync("a");
+            GraftNode lagging = await world.StartAsync("c", "a");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+
+            Assert.False(lagging.Failed.IsCompleted);
+            Assert.Equal(source.Runtime.ListKnownGroups(), lagging.Runtime.ListKnownGroups());
+            Assert.All(source.Runtime.AllGroups(), group => Assert.True(group.View.Membership.IsVoter(lagging.Id)));
+        });
+
+    [Fact]
+    public void A_group_that_no_survivor_has_fails_the_health_check_but_lets_nodes_join_and_become_ready() =>
+        Play(async world =>
+        {
+            world.Others = static (name, _) => name == "c" ? null : new TestMachine();
+            GroupId id = await CreateAsync(world.Nodes["a"], "shop");
+            await StopAllAsync(world);
+            world.Others = static (_, _) => new TestMachine();
+
+            RecoveryPlan plan = ClusterRecovery.Plan([world.Disks["c"]]);
+            plan.Apply(acceptsLoss: true);
+            GraftNode survivor = await world.StartAsync("c");
+            GraftNode added = await world.StartAsync("d", "c");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(15));
+
+            Assert.Equal(id, Assert.Single(plan.LostGroups));
+            Assert.Null(ServingRules.FindObstacle(await survivor.StatusAsync()));
+            Assert.Null(ServingRules.FindObstacle(await added.StatusAsync()));
+            Assert.Contains((await survivor.Health.SampleAsync()).Health.Conditions, static each =>
+                each.Kind == GroupRules.Leaderless
+            );
+        });
+
     [Fact]
     public void A_recovered_group_without_a_registration_is_listed_until_it_is_deleted() =>
         Play(async world =>
@@ -136,9 +182,7 @@ public sealed class NamedGroupTests
             world.Nodes["a"].Runtime.FindOrCreate(id)!.Bootstrap(world.Leader.Group().Members, isFirst: true);
             await WriteAsync(world.Nodes["a"], id);
             Assert.Empty(world.Nodes["a"].NamedGroups.ListUnregistered());
-            await world.StopAsync("c");
-            await world.StopAsync("b");
-            await world.StopAsync("a");
+            await StopAllAsync(world);
 
             ClusterRecovery.Plan([world.Disks["a"]]).Apply();
             GraftNode node = await world.StartAsync("a");
@@ -180,18 +224,24 @@ public sealed class NamedGroupTests
     [Trait("Tier", "All")]
     public void Deleted_groups_leave_nothing_in_memory_or_on_disk() => Churn(100);
 
-    [Fact]
-    public void A_node_that_missed_the_first_creation_does_not_conclude_that_there_is_none() =>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_new_leader_that_has_not_applied_the_first_creation_does_not_deny_it(bool asksLeader) =>
         Play(async world =>
         {
             Assert.False(await world.Nodes["c"].Members.MayHaveNamedGroupsAsync(default, Token));
-            await world.StopAsync("c");
-            await CreateAsync(world.Nodes["b"], "shop");
-            await CompactAsync(world);
+            world.Others = static (_, _) => null;
+            await TryCreateAsync(world.Nodes["a"], "shop");
+            world.Silence("a");
+            _flushTime = TimeSpan.FromMilliseconds(50);
+            GraftNode[] rest = [world.Nodes["b"], world.Nodes["c"]];
+            await world.World.UntilAsync(() => rest.Any(static each => each.Group().HasLeaderRole), "a new leader");
+            Assert.All(rest, static each => Assert.False(each.Runtime.HostsNamedGroups));
 
-            GraftNode back = await world.StartAsync("c", "a");
+            GraftNode asked = rest.Single(each => each.Group().HasLeaderRole == asksLeader);
 
-            Assert.True(await back.Members.MayHaveNamedGroupsAsync(default, Token));
+            Assert.True(await asked.Members.MayHaveNamedGroupsAsync(default, Token));
         });
 
     [Fact]
@@ -282,6 +332,7 @@ public sealed class NamedGroupTests
         MemoryCluster.Play(async world =>
         {
             world.TrailingEntries = 0;
+            world.FlushTime = _ => _flushTime;
             world.Others = (name, id) =>
             {
                 _files.Add((name, id));
@@ -290,6 +341,7 @@ public sealed class NamedGroupTests
             world.ChangeSeams = (name, seams) =>
                 seams with
                 {
+                    ManagesGroups = true,
                     GroupDeleted = id => _files.Remove((name, id)),
                     ListStoredGroups = () => from file in _files where file.Node == name select file.Group,
                 };
@@ -312,6 +364,14 @@ public sealed class NamedGroupTests
 
     private static async Task<byte[]> WriteAsync(GraftNode node, GroupId id) =>
         (await node.NamedGroups.FindGroup(id)!.WriteAsync("x"u8.ToArray(), default, Token)).Answer.ToArray();
+
+    private static async Task StopAllAsync(MemoryCluster world)
+    {
+        foreach (string name in world.Nodes.Keys.Reverse())
+        {
+            await world.StopAsync(name);
+        }
+    }
 
     private static async Task CompactAsync(MemoryCluster world)
     {

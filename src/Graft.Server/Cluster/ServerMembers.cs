@@ -5,8 +5,6 @@ namespace Graft.Server;
 /// <summary>Plans and makes an operator's membership change, in all databases.</summary>
 internal sealed class ServerMembers(GraftNode node)
 {
-    private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(1);
-
     internal async Task<MembersPlan> PlanAsync(MembersRequest request, RequestContext exchange)
     {
         MembersPlan plan = await node.Group().Roster.PlanAsync(request, exchange.Timeout, exchange.Aborted);
@@ -35,22 +33,6 @@ internal sealed class ServerMembers(GraftNode node)
         return await node.Members.ChangeAsync(request, exchange.Timeout, exchange.Aborted);
     }
 
-    // This node may not have applied the first creation yet.
-    private async Task<bool> HasDatabasesAsync(RequestContext exchange)
-    {
-        try
-        {
-            if (!node.Runtime.HostsNamedGroups && node.Group().Leader is not null)
-            {
-                await node.NamedGroups.CatchUpAsync(CatchUpTimeout, exchange.Aborted);
-                return node.Runtime.HostsNamedGroups;
-            }
-        }
-        catch (GraftException)
-        {
-            // Members must remain replaceable through a witness or a halted node, which serve no reads.
-        }
-
-        return await node.Members.MayHaveNamedGroupsAsync(exchange.Timeout, exchange.Aborted);
-    }
+    private Task<bool> HasDatabasesAsync(RequestContext exchange) =>
+        node.Members.MayHaveNamedGroupsAsync(exchange.Timeout, exchange.Aborted);
 }

@@ -92,6 +92,17 @@ internal sealed partial class GroupActor
     internal Task<DigestVerdict> EvaluateComparisonAsync(LogIndex entry) =>
         _inbox.InvokeAsync<DigestVerdict>((done, _) => done.SetResult(_comparison.Evaluate(entry)));
 
+    /// <summary>Returns whether this node has applied all entries that leaders of earlier terms committed.</summary>
+    internal Task<bool> HasAppliedEarlierTermsAsync() =>
+        _inbox.InvokeAsync<bool>(
+            (done, _) =>
+                done.SetResult(
+                    _apply.Applied >= _core.Log.Base.Index
+                        && _apply.Applied <= _core.Log.Last.Index
+                        && _core.Log.TermAt(_apply.Applied) == _core.Term
+                )
+        );
+
     /// <inheritdoc cref="RaftCore.IsMemberHalted"/>
     internal Task<bool> IsMemberHaltedAsync(NodeId member) =>
         _inbox.InvokeAsync<bool>((done, _) => done.SetResult(_core.IsMemberHalted(member)));

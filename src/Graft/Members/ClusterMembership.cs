@@ -58,13 +58,13 @@ internal sealed class ClusterMembership(
 
         timeout = timeout > TimeSpan.Zero ? timeout : requests.DefaultTimeout;
         MembersView view = await _routes.RosterOf(GroupRegistry.First).ListAsync(timeout, cancellation);
-        if (view.Leader == Self)
-        {
-            return runtime.HostsNamedGroups;
-        }
-
         try
         {
+            if (view.Leader == Self)
+            {
+                return await runtime.HasNamedGroupsAsync(ClusterRoutes.QueryTimeout, cancellation);
+            }
+
             CallReply reply = await endpoint.CallAsync(
                 view.Leader,
                 CallMethod.ListKnownGroups,
@@ -74,11 +74,14 @@ internal sealed class ClusterMembership(
                 hops: 0,
                 cancellation
             );
-            return reply.Status != ReplyStatus.Done
-                || GroupList.TryRead(reply.Body.Span) is not { } groups
-                || groups.Any(GroupNames.IsAssigned);
+
+            // A release that doesn't know the method has no named groups.
+            return reply.Status == ReplyStatus.Done
+                ? GroupList.TryRead(reply.Body.Span)?.Any(GroupNames.IsAssigned) ?? true
+                : !FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
+                    || failure.Reason != RejectReason.Malformed;
         }
-        catch (CallException)
+        catch (Exception failure) when (failure is CallException or ReadFailedException)
         {
             // A change of all groups is also correct if there is only one.
             return true;

@@ -71,7 +71,7 @@ internal sealed class CallService(
                         cancellation
                     )
                     : guard;
-            if (ServeWithoutGroup(request) is { } reply)
+            if (await ServeWithoutGroupAsync(request, cancellation) is { } reply)
             {
                 return reply;
             }
@@ -213,13 +213,13 @@ internal sealed class CallService(
         request is { Method: CallMethod.Describe, Caller.Node: not null };
 
     // These responses reveal no data, so they need no permission.
-    private CallReply? ServeWithoutGroup(CallRequest request) =>
+    private async ValueTask<CallReply?> ServeWithoutGroupAsync(CallRequest request, CancellationToken cancellation) =>
         request.Method switch
         {
             CallMethod.ProbeBackup => Backups is null
                 ? Failure(ReplyStatus.Rejected, RejectReason.Malformed, "This node serves its backups over HTTP.")
                 : Done(Encoding.UTF8.GetBytes(Backups.RestoredFrom)),
-            CallMethod.ListKnownGroups when ManagesGroups && !runtime.HostsNamedGroups => Done(
+            CallMethod.ListKnownGroups when ManagesGroups && !await HasNamedGroupsAsync(request, cancellation) => Done(
                 GroupList.Encode([GroupRegistry.First])
             ) with
             {
@@ -230,6 +230,12 @@ internal sealed class CallService(
             ),
             _ => null,
         };
+
+    // A node asks before a membership change. A client's status query must not wait for a new leader to catch up.
+    private async Task<bool> HasNamedGroupsAsync(CallRequest request, CancellationToken cancellation) =>
+        request.Caller.Node is null
+            ? runtime.HostsNamedGroups
+            : await runtime.HasNamedGroupsAsync(request.Remaining, cancellation);
 
     // Named groups are stored on all members, so a client's change of the default group applies to them too.
     private async Task<MembersRequest?> FindClusterChangeAsync(CallRequest request, CancellationToken cancellation) =>

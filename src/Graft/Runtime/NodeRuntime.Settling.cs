@@ -58,6 +58,25 @@ internal sealed partial class NodeRuntime
     internal bool HostsNamedGroups =>
         Registry.All.Count > 0 || Array.Exists(AllGroups(), static group => GroupNames.IsAssigned(group.Id));
 
+    /// <summary>Like <see cref="HostsNamedGroups"/>, but a newly elected leader catches up first.</summary>
+    /// <remarks>No other leader waits, so members remain replaceable while a state machine is slow or halted.</remarks>
+    internal async Task<bool> HasNamedGroupsAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        if (
+            !HostsNamedGroups
+            && Find(GroupRegistry.First) is { View: { Halted: null, IsWitness: false } } first
+            && !await first.HasAppliedEarlierTermsAsync()
+        )
+        {
+            await first.ReadAsync(ReadConsistency.Linearizable, query: null, timeout, cancellation);
+
+            // The names are published through the actor's inbox, which serves requests in order.
+            await first.DescribeAsync();
+        }
+
+        return HostsNamedGroups;
+    }
+
     /// <summary>
     /// Returns the groups other than the default one that this node knows of, in order. Includes the groups that this
     /// node has no state machine for.
