@@ -33,6 +33,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     private readonly TailSender _tails;
     private readonly MetadataSender? _metadata;
     private readonly DatabaseMarkers? _markers;
+    private readonly GroupRound _round;
     private readonly NodeId _node;
     private readonly Lock _gate = new();
     private readonly Dictionary<GroupId, GroupUpkeep> _upkeep = [];
@@ -72,6 +73,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
 
         _metadata = options.Metadata is { } source ? new(archive, source, options.Retention, time) : null;
         _markers = options.Databases is { } databases ? new(archive, databases, options.Retention, time) : null;
+        (_round, Dropped) = (new(UpkeepOf), new(archive, options, new Uptime(time)));
         _loops =
         [
             RepeatAsync(_failures[0], SendAsync),
@@ -116,6 +118,9 @@ internal sealed class ClusterArchiver : IAsyncDisposable
                 : new(behind, null, "");
         }
     }
+
+    /// <summary>The check of the databases that were dropped.</summary>
+    internal DroppedAudit Dropped { get; }
 
     /// <summary>The number of repairs that this node has started because objects were lost or corrupt.</summary>
     internal long Repairs => Interlocked.Read(ref _repairs);
@@ -336,14 +341,13 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             .Where(group => FindSender(group) is not null)
             .Select(static group => group.Id);
         Volatile.Write(ref _senders, _senders.RemoveRange(_senders.Keys.Except(kept)));
-        return GroupRound.TryRunAsync(leading.OrderBy(group => UpkeepOf(group).LastBegin), async group =>
+        return _round.TryRunAsync(leading, async group =>
         {
             // After a failover, the groups that are ready must not wait for hundreds of others.
             GroupUpkeep upkeep = UpkeepOf(group);
             bool mustResend = upkeep.MustResend;
             if ((mustResend || FindSender(group) is null) && _time.GetElapsedTime(begun) < Interval * 2)
             {
-                upkeep.LastBegin = begun;
                 GroupSender sender = await GroupSender.BeginAsync(
                     _archive,
                     group,
@@ -392,7 +396,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         ImmutableDictionary<GroupId, GroupSender> senders = Volatile.Read(ref _senders);
         bool hasManyRuns = senders.Values.Sum(static sender => sender.Progress.Runs) > UnsealedRunsMax;
         IEnumerable<IArchivedGroup> sending = _groups().Where(group => senders.ContainsKey(group.Id));
-        Exception? failure = await GroupRound.TryRunAsync(sending, async group =>
+        Exception? failure = await _round.TryRunAsync(sending, async group =>
         {
             GroupSender sender = senders[group.Id];
             for (bool isEarly = hasManyRuns; isEarly || sender.Progress.IsSealDue(_time.GetUtcNow()); isEarly = false)
@@ -411,7 +415,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             );
         }
 
-        await GroupRound.RunAsync(_groups(), group =>
+        await _round.RunAsync(_groups(), group =>
             group.IsLeader && FindSender(group) is { } sender
                 ? UpkeepOf(group).Heartbeats.PollAsync(sender, cancellation)
                 : Task.CompletedTask
@@ -422,9 +426,12 @@ internal sealed class ClusterArchiver : IAsyncDisposable
 
     private async Task<TimeSpan> MaintainAsync(CancellationToken cancellation)
     {
-        await GroupRound.RunAsync(_groups(), group =>
-            UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation)
-        );
+        await _round.RunAsync(_groups(), group => UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation));
+        if (_options.Databases is { } databases && _groups().Count > 0)
+        {
+            await Dropped.PollAsync(databases.IsDeleted, cancellation);
+        }
+
         return MaintenanceInterval;
     }
 
@@ -436,14 +443,14 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             ReleaseDeleted(databases);
         }
 
-        await GroupRound.RunAsync(_groups(), group => UpkeepOf(group).Verifier.PollAsync(cancellation));
+        await _round.RunAsync(_groups(), group => UpkeepOf(group).Verifier.PollAsync(cancellation));
         return Interval;
     }
 
     private async Task<TimeSpan> RepairAsync(CancellationToken cancellation)
     {
         // A sender exists only after the archive was compared with the log, so a copied cluster repairs nothing.
-        await GroupRound.RunAsync(_groups(), group =>
+        await _round.RunAsync(_groups(), group =>
             UpkeepOf(group)
                 .RepairAsync(
                     mayRepair: group.IsLeader && Volatile.Read(ref _senders).ContainsKey(group.Id),
@@ -477,6 +484,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
         }
 
         _retentionFloor.Forget(databases.IsDeleted);
+        Dropped.ExpectDrop();
         databases.OnReleased?.Invoke();
     }
 

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Graft.Consensus;
 
@@ -18,6 +19,9 @@ internal sealed class DatabaseMarkers(
     // Limits the time for which an expiry delays new markers, because drops wait for those.
     private const int DeletionsPerPoll = 32;
 
+    // The hexadecimal digits with which the IDs of all named groups start.
+    private const string NamedGroupPrefix = "00100";
+
     private static readonly TimeSpan ListingInterval = TimeSpan.FromHours(1);
 
     private readonly HashSet<GroupId> _readable = [];
@@ -25,9 +29,11 @@ internal sealed class DatabaseMarkers(
 
     // The databases that lack a drop marker or a tombstone. Expiry needs both, because a recovery can undo a drop.
     private Dictionary<GroupId, ArchivedDatabase> _existing = [];
+
+    // The progress of the search for objects whose group has no marker. Null once it is complete.
+    private (string After, HashSet<GroupId> Marked)? _search;
     private long? _listedAt;
     private long _losses;
-    private bool _hasMarkers;
 
     /// <summary>Makes the next poll list the markers, because another leader may have added some.</summary>
     internal void Reset() => _listedAt = null;
@@ -37,10 +43,7 @@ internal sealed class DatabaseMarkers(
     internal async Task PollAsync(IEnumerable<GroupId> groups, Epoch epoch, CancellationToken cancellation)
     {
         long losses = archive.Losses;
-        if (
-            _listedAt is not { } at
-            || (_hasMarkers && (losses != _losses || time.GetElapsedTime(at) >= ListingInterval))
-        )
+        if (_listedAt is not { } at || losses != _losses || time.GetElapsedTime(at) >= ListingInterval)
         {
             ArchivedDatabase[] all = await ArchivedDatabase.ListAsync(
                 archive.Store,
@@ -51,8 +54,9 @@ internal sealed class DatabaseMarkers(
             _existing = all.Where(each => each.Drop is null || !source.IsDeleted(each.Group))
                 .ToDictionary(static each => each.Group);
             _readable.Clear();
+            _search = ("", [.. all.Select(static each => each.Group)]);
             await FindExpiredAsync([.. all.Where(each => !_existing.ContainsKey(each.Group))], cancellation);
-            (_listedAt, _losses, _hasMarkers) = (time.GetTimestamp(), losses, all.Length > 0);
+            (_listedAt, _losses) = (time.GetTimestamp(), losses);
         }
 
         foreach (GroupId group in groups.Where(each => !_readable.Contains(each)))
@@ -65,22 +69,12 @@ internal sealed class DatabaseMarkers(
 
         foreach (ArchivedDatabase dropped in _existing.Values.Where(each => source.IsDeleted(each.Group)).ToArray())
         {
-            ulong day = NextOf(await ListDaysAsync(cancellation));
-            await PutAsync(
-                dropped.Markers[0] with
-                {
-                    Epoch = epoch,
-                    IsDrop = true,
-                    Time = time.GetUtcNow(),
-                    Number = day,
-                },
-                "",
-                cancellation
-            );
+            await RecordDropAsync(dropped.Group, dropped.Markers[^1].NameHash, epoch, cancellation);
             _existing.Remove(dropped.Group);
             _readable.Remove(dropped.Group);
         }
 
+        await MarkOrphansAsync(epoch, cancellation);
         await DeleteExpiredAsync(cancellation);
     }
 
@@ -112,10 +106,57 @@ internal sealed class DatabaseMarkers(
             );
             await PutAsync(marker, name, cancellation);
             _existing[group] = new ArchivedDatabase([.. known?.Markers ?? [], marker]);
-            _hasMarkers = true;
+            _search?.Marked.Add(group);
         }
 
         _readable.Add(group);
+    }
+
+    private async Task RecordDropAsync(GroupId group, ulong nameHash, Epoch epoch, CancellationToken cancellation)
+    {
+        ulong day = NextOf(await ListDaysAsync(cancellation));
+        var marker = new DatabaseMarkerName(
+            archive.Cluster,
+            nameHash,
+            group,
+            epoch,
+            IsDrop: true,
+            time.GetUtcNow(),
+            day
+        );
+        await PutAsync(marker, "", cancellation);
+    }
+
+    // A forced drop can precede the creation's marker, and markers can be lost. Such a history must expire too.
+    private async Task MarkOrphansAsync(Epoch epoch, CancellationToken cancellation)
+    {
+        if (_search is not var (after, marked))
+        {
+            return;
+        }
+
+        string cluster = ObjectName.OfCluster(archive.Cluster);
+        ObjectPage page = await archive.Store.ListPageAsync(cluster + NamedGroupPrefix, after, cancellation);
+        foreach (
+            string folder in page
+                .Objects.Select(static each => each.Name.Split('/')[1])
+                .Distinct(StringComparer.Ordinal)
+        )
+        {
+            if (
+                ulong.TryParse(folder, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
+                && !marked.Contains(new(id))
+                && source.IsDeleted(new(id))
+            )
+            {
+                await RecordDropAsync(new(id), nameHash: 0, epoch, cancellation);
+            }
+
+            // This sorts after the group's remaining objects.
+            _search = ($"{cluster}{folder}/z", marked);
+        }
+
+        _search = page.IsLast ? null : _search;
     }
 
     private async Task FindExpiredAsync(ArchivedDatabase[] dropped, CancellationToken cancellation)

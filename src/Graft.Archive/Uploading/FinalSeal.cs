@@ -12,6 +12,12 @@ internal sealed class FinalSeal(ArchiveLocation archive, IArchivedGroup group, G
 
     private static readonly TimeSpan MarkerPause = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>Returns the objects that a restore reads.</summary>
+    internal static IEnumerable<string> NamesOf(RestorePlan plan) =>
+        plan
+            .Log.Select(static each => $"{each.Piece.Object}")
+            .Concat(plan.Base is { } start ? Retention.NamesOf(start) : []);
+
     /// <summary>Completes once permanent objects that were read back restore all committed entries.</summary>
     /// <param name="name">The database's name, or null if it has none.</param>
     /// <param name="history">The group's history, after its comparison with this node's log.</param>
@@ -88,10 +94,7 @@ internal sealed class FinalSeal(ArchiveLocation archive, IArchivedGroup group, G
             return false;
         }
 
-        var needed = plan
-            .Log.Select(static each => $"{each.Piece.Object}")
-            .Concat(plan.Base is { } start ? Retention.NamesOf(start) : [])
-            .ToHashSet(StringComparer.Ordinal);
+        var needed = NamesOf(plan).ToHashSet(StringComparer.Ordinal);
         foreach (StoredObject each in listed.Where(each => needed.Contains(each.Name)).Except(upkeep.Verifier.Intact))
         {
             if (

@@ -53,8 +53,8 @@ internal sealed class GroupUpkeep
 
     internal HeartbeatSender Heartbeats { get; }
 
-    /// <summary>The timestamp of the last attempt to create a <see cref="GroupSender"/>.</summary>
-    internal long LastBegin { get; set; }
+    /// <summary>Orders the groups by their last failure in a <see cref="GroupRound"/>. Zero for none.</summary>
+    internal long LastFailure { get; set; }
 
     /// <summary>Whether the leader must upload all entries after the last sealed segment again.</summary>
     internal bool MustResend

@@ -304,6 +304,11 @@ internal sealed class NodeArchive : IAsyncDisposable
     private LogIndex Accept(GroupId database, LogIndex first)
     {
         _encryption.AcceptRemoval();
+        if (!GroupNames.IsAssigned(database))
+        {
+            Volatile.Read(ref _archiver)?.Dropped.Accept();
+        }
+
         return TryFind(database) is { HasFullData: true } group && Volatile.Read(ref _archiver) is { } archiver
             ? archiver.FindHistory(group).Accept(first)
             : default;
@@ -326,7 +331,7 @@ internal sealed class NodeArchive : IAsyncDisposable
             vitals,
             all.Any(static each => each.Audit.IsIncomplete) ? 1 : null
         );
-        return ArchiveHistoryRules.Loss.Set(vitals, loss);
+        return ArchiveHistoryRules.Loss.Set(vitals, loss ?? Volatile.Read(ref _archiver)?.Dropped.Loss);
     }
 
     private ArchiveKeys? ReadKeyFile(out string? error)

@@ -15,7 +15,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     private readonly SortedDictionary<int, Member> _members = [];
 
     private readonly Dictionary<(int Node, ArchiveKeys? Keys), IReadOnlyList<string>> _checks = [];
-    private readonly Dictionary<int, IReadOnlyList<string>> _promises = [];
+    private readonly Dictionary<(int Node, GroupId Group), IReadOnlyList<string>> _promises = [];
     private readonly Dictionary<int, IReadOnlyList<string>> _probes = [];
     private readonly List<ArchivedCluster> _named = [];
     private readonly string _name = "";
@@ -164,8 +164,8 @@ internal sealed class ArchivedCluster : IAsyncDisposable
             {
                 LoadChecks = _ => _checks.GetValueOrDefault((node, keys)) ?? [],
                 SaveChecks = (_, lines) => _checks[(node, keys)] = lines,
-                LoadPromise = _ => _promises.GetValueOrDefault(node) ?? [],
-                SavePromise = (_, lines) => _promises[node] = lines,
+                LoadPromise = id => _promises.GetValueOrDefault((node, id)) ?? [],
+                SavePromise = (id, lines) => _promises[(node, id)] = lines,
                 LoadProbes = _ => _probes.GetValueOrDefault(node) ?? [],
                 SaveProbes = (_, lines) => _probes[node] = lines,
                 Retention = Retention,

@@ -34,6 +34,25 @@ public sealed class DatabaseMarkersTests : IDisposable
         Assert.Equal(live, Assert.Single(_store.Objects.Keys.Select(ObjectName.Parse).OfType<LogName>()).Group);
     }
 
+    [Fact]
+    public async Task A_database_that_was_dropped_before_its_marker_was_written_expires_too()
+    {
+        GroupId live = await CreateAsync();
+        _deleted.Add(Sample.NamedGroup(1));
+        await CreateAsync();
+        IEnumerable<GroupId> stored = _store
+            .Objects.Keys.Select(ObjectName.Parse)
+            .OfType<LogName>()
+            .Select(static each => each.Group);
+
+        await PassAsync(hours: 7 * 24);
+        Assert.Equal(_created, stored);
+        await PassAsync(hours: 3 * 24);
+
+        Assert.Equal([live], stored);
+        Assert.Single(await ArchivedDatabase.ListAsync(_store, Sample.Cluster, null, Sample.Token));
+    }
+
     [Theory]
     [InlineData(0, 1000)]
     [InlineData(-1000, 1000)]

@@ -126,25 +126,91 @@ public sealed class NamedDatabaseTests : IDisposable
         );
 
     [Fact]
-    public void A_store_that_fails_for_one_database_still_gets_the_writes_of_the_others() =>
+    public void A_store_that_fails_for_some_databases_still_gets_the_writes_and_heartbeats_of_the_others() =>
         Play(
             async (world, cluster) =>
             {
-                ArchivedCluster shop = cluster.Create("shop", 1);
+                ArchivedCluster[] all = [.. Enumerable.Range(0, 5).Select(number => cluster.Create($"d{number}", 1))];
                 await world.DelayAsync(TimeSpan.FromSeconds(30));
-                string broken = ObjectName.OfGroup(Sample.Cluster, cluster.Create("broken", 1).Id);
+                string[] broken = [.. all[..^1].Append(cluster.Create("new", 1)).Select(PrefixOf)];
                 _store.Before = (_, name) =>
                 {
-                    if (name.StartsWith(broken, StringComparison.Ordinal))
+                    if (Array.Exists(broken, prefix => name.StartsWith(prefix, StringComparison.Ordinal)))
                     {
                         throw new ArchiveException(ArchiveError.Failed, "Access denied.");
                     }
                 };
 
-                shop.Write();
+                all[^1].Write();
                 await world.DelayAsync(TimeSpan.FromSeconds(5));
+                await ExpectRestorableAsync(all[^1]);
+                await world.DelayAsync(TimeSpan.FromMinutes(6));
 
-                await ExpectRestorableAsync(shop);
+                Assert.Contains(_store.Objects.Keys.Select(ObjectName.Parse).OfType<HeartbeatName>(), each =>
+                    each.Group == all[^1].Id && each.Index == all[^1].Last
+                );
+                Assert.NotEmpty(cluster.Troubles);
+            }
+        );
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_dropped_database_that_needs_a_retired_key_is_reported_until_the_key_is_back(bool isForced) =>
+        Play(
+            async (world, cluster) =>
+            {
+                for (int node = 0; node < 3; node++)
+                {
+                    await cluster.RestartAsync(node, keys: new(Sample.Key(1)));
+                }
+
+                ArchivedCluster shop = await CreateAndDropAsync(world, cluster, isForced);
+
+                string? loss = await FindLossAfterRestartAsync(world, cluster, new(Sample.Key(2)));
+
+                Assert.Contains($"ID {shop.Id.Value}", loss, StringComparison.Ordinal);
+                Assert.Contains($"key {Sample.Key(1).Id:x16}", loss, StringComparison.Ordinal);
+                Assert.Null(await FindLossAfterRestartAsync(world, cluster, new(Sample.Key(2), Sample.Key(1))));
+            }
+        );
+
+    [Fact]
+    public void The_deletion_of_a_dropped_database_is_reported_until_the_loss_is_accepted() =>
+        Play(
+            async (world, cluster) =>
+            {
+                ArchivedCluster shop = await CreateAndDropAsync(world, cluster, isForced: false);
+                ArchivedCluster other = await CreateAndDropAsync(world, cluster, isForced: false);
+
+                Delete(shop);
+                Assert.Contains(
+                    "were deleted",
+                    await FindLossAfterRestartAsync(world, cluster),
+                    StringComparison.Ordinal
+                );
+                cluster[2].Archiver.Dropped.Accept();
+                await world.DelayAsync(TimeSpan.FromSeconds(10));
+                Assert.Null(await FindLossAfterRestartAsync(world, cluster));
+
+                // The acceptance doesn't cover a later loss, which is reported for the retention period.
+                Delete(other);
+                Assert.Contains(
+                    $"ID {other.Id.Value}",
+                    await FindLossAfterRestartAsync(world, cluster),
+                    StringComparison.Ordinal
+                );
+                cluster.Retention = TimeSpan.FromSeconds(30);
+                Assert.Null(await FindLossAfterRestartAsync(world, cluster));
+
+                // This includes the markers.
+                void Delete(ArchivedCluster database) =>
+                    _store
+                        .Objects.Keys.Where(name =>
+                            name.Contains(NameText.Of(database.Id.Value), StringComparison.Ordinal)
+                        )
+                        .ToList()
+                        .ForEach(name => _store.Objects.Remove(name));
             }
         );
 
@@ -175,6 +241,34 @@ public sealed class NamedDatabaseTests : IDisposable
                 Assert.Empty(cluster.Troubles);
             }
         );
+
+    private static string PrefixOf(ArchivedCluster database) => ObjectName.OfGroup(Sample.Cluster, database.Id);
+
+    private static async Task<ArchivedCluster> CreateAndDropAsync(
+        WorldContext world,
+        ArchivedCluster cluster,
+        bool isForced
+    )
+    {
+        ArchivedCluster shop = cluster.Create("shop", 1);
+        await world.DelayAsync(TimeSpan.FromSeconds(5));
+        await (isForced ? Task.CompletedTask : cluster[1].Archiver.SealForDropAsync(shop.On(1), Sample.Token));
+        shop.IsDeleted = true;
+        await world.DelayAsync(TimeSpan.FromSeconds(40));
+        Assert.Null(cluster[2].Archiver.Dropped.Loss);
+        return shop;
+    }
+
+    private static async Task<string?> FindLossAfterRestartAsync(
+        WorldContext world,
+        ArchivedCluster cluster,
+        ArchiveKeys? keys = null
+    )
+    {
+        await cluster.RestartAsync(2, keys: keys);
+        await world.DelayAsync(TimeSpan.FromSeconds(10));
+        return cluster[2].Archiver.Dropped.Loss;
+    }
 
     private void Play(Func<WorldContext, ArchivedCluster, Task> story) =>
         WorldContext.Run(
