@@ -22,8 +22,8 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     /// <summary>Whether the interrupted restore had other data, and may have left another owner's accounts.</summary>
     internal bool FollowsOther { get; init; }
 
-    /// <summary>The archived size limit; zero for none.</summary>
-    internal long MaxBytes => Archived?.State?.MaxBytes ?? 0;
+    /// <summary>The size limit; zero for none.</summary>
+    internal long MaxBytes { get; private init; }
 
     internal bool IsDefault => DatabaseNames.IsDefault(Name);
 
@@ -45,6 +45,7 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
         )
         {
             Archived = restored,
+            MaxBytes = restored.State?.MaxBytes ?? 0,
             PlanAsync = plan,
         };
     }
@@ -53,19 +54,7 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     /// <exception cref="FailureException">The directory is incomplete, or a database is unusable.</exception>
     internal static List<RestoreItem> ReadDirectory(string directory, string? library)
     {
-        string omitted = System.IO.Path.Join(directory, DatabaseDirectory.OmittedFile);
-        if (File.Exists(omitted))
-        {
-            throw new FailureException(
-                new Failure(FailureCode.Refused, $"the backup '{directory}' lacks some databases")
-                {
-                    Facts = [.. File.ReadLines(omitted)],
-                    Outcome = Outcome.NotApplied,
-                    Hints = [$"to restore only the others, delete {ShellWord.Of(omitted)}"],
-                }
-            );
-        }
-
+        Dictionary<string, long> limits = DatabaseDirectory.ReadLimits(directory);
         List<RestoreItem> items = [];
         foreach (
             string path in Directory
@@ -81,7 +70,12 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
 
             LocalDatabase.Check(path, library);
             using FileStream file = File.OpenRead(path);
-            items.Add(new(DatabaseNames.Normalize(name), path, Convert.ToHexString(SHA256.HashData(file))));
+            items.Add(
+                new(DatabaseNames.Normalize(name), path, Convert.ToHexString(SHA256.HashData(file)))
+                {
+                    MaxBytes = limits.GetValueOrDefault(name),
+                }
+            );
         }
 
         return items.Count > 0

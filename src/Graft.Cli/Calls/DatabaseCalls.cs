@@ -83,7 +83,7 @@ internal static class DatabaseCalls
         return new DatabaseInfo(
             created.GetProperty("name").GetString()!,
             IdOf(created),
-            restore is null ? DatabasePhase.Open : DatabasePhase.Restoring,
+            created.TryGetProperty("restoring", out _) ? DatabasePhase.Restoring : DatabasePhase.Open,
             0,
             0,
             maxBytes ?? 0
@@ -96,6 +96,30 @@ internal static class DatabaseCalls
         using var http = new NodeHttp(run, run.Seeds.Addresses);
         var call = new JsonCall(run, run.WriteTimeout, "graft database list");
         await call.SendAsync(http, HttpMethod.Post, "api/v1/settings", body, cancellation);
+    }
+
+    /// <summary>Marks the selected database as restored, so that <c>restore --all</c> doesn't replace it.</summary>
+    internal static async Task EndRestoreAsync(Invocation run, bool isCreated, CancellationToken cancellation)
+    {
+        try
+        {
+            await SetAsync(run, """{"restoring":false}""", cancellation);
+        }
+        catch (FailureException denied) when (denied.Failure.Code == FailureCode.Auth && !isCreated)
+        {
+            // The database's own accounts may replace its data, but not change its state.
+        }
+        catch (FailureException failed)
+        {
+            throw new FailureException(
+                failed.Failure with
+                {
+                    Message = "the data was restored, but the database may still be listed as restoring",
+                    Facts = [failed.Failure.Message, .. failed.Failure.Facts],
+                    Outcome = Outcome.None,
+                }
+            );
+        }
     }
 
     /// <summary>Drops a database by ID, so that a retry can't drop a later one of the same name.</summary>

@@ -14,6 +14,7 @@ internal static class ClusterBackup
         {
             if (database.Phase == DatabasePhase.Unregistered)
             {
+                directory.Expect($"{database.Id}", database.MaxBytes);
                 omitted.Add($"a database has no name; back it up with --database-id {database.Id.Value}");
             }
             else if (database.Phase != DatabasePhase.Dropping)
@@ -27,7 +28,8 @@ internal static class ClusterBackup
             }
         }
 
-        await directory.CompleteAsync(run, omitted);
+        await directory.CompleteAsync(run);
+        run.Inform("a backup has no accounts or settings; an archive does (graft help continuous-backup)");
         foreach ((Invocation selected, Backup backup) in stored)
         {
             using var http = new NodeHttp(selected, [backup.Node]);
@@ -59,6 +61,7 @@ internal static class ClusterBackup
                     cancellation
                 );
                 directory.Add(database.Name, backup.Database, backup.Index);
+                directory.Expect(database.Name, database.MaxBytes);
                 stored.Add((selected, backup));
             }
             catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
@@ -69,6 +72,7 @@ internal static class ClusterBackup
                     )
                 )
                 {
+                    directory.Expect(database.Name, database.MaxBytes);
                     omitted.Add(
                         $"{database.Name}: {string.Join("; ", failed.Failure.Facts.Prepend(failed.Failure.Message))}"
                     );

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Graft.Storage;
 
 namespace Graft.Cli;
@@ -7,13 +8,14 @@ internal sealed class DatabaseDirectory : IDisposable
 {
     internal const string Extension = ".db";
 
-    /// <summary>The file that lists the databases that a backup lacks. Absent if there are none.</summary>
-    internal const string OmittedFile = "omitted.txt";
+    // Lists every database with its size limit, even one whose backup has failed.
+    private const string ListFile = "databases.txt";
 
     private readonly string _path;
     private readonly ScratchDirectory _scratch;
     private readonly string _partial;
     private readonly List<(string Name, LocalDatabase File, ulong Index)> _files = [];
+    private readonly List<string> _list = [];
 
     /// <exception cref="FailureException">The path exists, or its parent isn't writable.</exception>
     internal DatabaseDirectory(string path)
@@ -32,6 +34,39 @@ internal sealed class DatabaseDirectory : IDisposable
 
     public void Dispose() => _scratch.Dispose();
 
+    /// <summary>Returns the size limits by name. A directory that a user has assembled has none.</summary>
+    /// <exception cref="FailureException">A listed database has no file.</exception>
+    internal static Dictionary<string, long> ReadLimits(string directory)
+    {
+        string path = Path.Join(directory, ListFile);
+        var limits = new Dictionary<string, long>(StringComparer.Ordinal);
+        foreach (string line in File.Exists(path) ? File.ReadLines(path).Where(static each => each.Length > 0) : [])
+        {
+            string[] words = line.Split(' ');
+            limits[words[0]] =
+                words is [_, var text]
+                && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long bytes)
+                    ? bytes
+                    : throw Failure.Usage($"{path}: expected a name and a size limit in bytes, found '{line}'");
+        }
+
+        string[] missing = [.. limits.Keys.Where(name => !File.Exists(Path.Join(directory, name + Extension)))];
+        return missing.Length == 0
+            ? limits
+            : throw new FailureException(
+                new Failure(FailureCode.Refused, $"the backup '{directory}' lacks some databases")
+                {
+                    Facts = [$"missing: {string.Join(", ", missing)}"],
+                    Outcome = Outcome.NotApplied,
+                    Hints = [$"to restore only the others, delete these names' lines from {ShellWord.Of(path)}"],
+                }
+            );
+    }
+
+    /// <summary>Records that the directory is complete only with a database.</summary>
+    internal void Expect(string name, long maxBytes) =>
+        _list.Add(string.Create(CultureInfo.InvariantCulture, $"{name} {maxBytes}"));
+
     /// <summary>Returns where to write a database.</summary>
     internal string PathOf(string name) => Path.Join(_partial, name + Extension);
 
@@ -40,15 +75,11 @@ internal sealed class DatabaseDirectory : IDisposable
         _files.Add((name, file with { Path = Path.Join(_path, name + Extension) }, index));
 
     /// <summary>Gives the directory its name, and prints the contents.</summary>
-    internal async Task CompleteAsync(Invocation run, IReadOnlyList<string>? omitted = null)
+    internal async Task CompleteAsync(Invocation run)
     {
         try
         {
-            if (omitted is [_, ..])
-            {
-                WriteOmitted(omitted);
-            }
-
+            WriteList();
             Directory.Move(_partial, _path);
             FileSync.FlushName(_path);
         }
@@ -66,10 +97,10 @@ internal sealed class DatabaseDirectory : IDisposable
         );
     }
 
-    private void WriteOmitted(IReadOnlyList<string> omitted)
+    private void WriteList()
     {
-        string path = Path.Join(_partial, OmittedFile);
-        File.WriteAllLines(path, omitted);
+        string path = Path.Join(_partial, ListFile);
+        File.WriteAllLines(path, _list);
         using FileStream file = File.OpenWrite(path);
         FileSync.Flush(file);
         FileSync.FlushName(path);

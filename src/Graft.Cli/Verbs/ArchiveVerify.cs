@@ -74,6 +74,14 @@ internal static class ArchiveVerify
                     }
                 }
 
+                int dropped = (await databases.ListAsync(null, cancellation)).Count(static each =>
+                    each.Drop is not null
+                );
+                if (dropped > 0)
+                {
+                    run.Inform($"omitted {Words.Count(dropped, "dropped database")}; use --database to check one");
+                }
+
                 return problems.Count == 0
                     ? 0
                     : throw new FailureException(

@@ -5,11 +5,11 @@ namespace Graft.Cli;
 
 /// <summary>The part of <c>graft restore</c> that finds or creates the target of each database.</summary>
 /// <param name="archive">Reads the archive.</param>
-/// <param name="flags">The command's flags.</param>
+/// <param name="dryRun">The command's flag.</param>
 /// <param name="replace">Restores into the selected database, and returns the text to print.</param>
 internal sealed class NamedRestore(
     ArchiveRestore archive,
-    (Option<bool> DryRun, Option<bool> Yes) flags,
+    Option<bool> dryRun,
     Func<Invocation, string, RestoreItem?, CancellationToken, Task<string>> replace
 )
 {
@@ -73,16 +73,16 @@ internal sealed class NamedRestore(
         RestoreItem item = await archive.ReadOneAsync(run, open, scratch.PathOf("archived.db"), cancellation);
         item = item with { Name = DatabaseNames.Normalize(name ?? run.Database ?? item.Name) };
         DatabaseInfo? target = Find(present, item);
-        if (target is { Phase: DatabasePhase.Restoring } && !run.Typed.GetValue(flags.DryRun))
+        if (target is { Phase: DatabasePhase.Restoring } && !run.Typed.GetValue(dryRun))
         {
-            item = item with { FollowsOther = !await IsOwnAsync(root, item, cancellation) };
-            await run.Terminal.Out.WriteAsync(await FinishAsync(run.ForGroup(target.Id), given, item, cancellation));
+            item = item with { IsCreated = true, FollowsOther = !await IsOwnAsync(root, item, cancellation) };
         }
-        else if (target is { Phase: not DatabasePhase.Creating })
+
+        if (target is { Phase: not DatabasePhase.Creating })
         {
             await run.Terminal.Out.WriteAsync(await replace(run.ForGroup(target.Id), given, item, cancellation));
         }
-        else if (await PlanAsync(root, connection, [item], present, cancellation) is not null)
+        else if (await PlanAsync(root, connection, [item], present, keepsDefault: false, cancellation) is not null)
         {
             await run.Terminal.Out.WriteAsync(await CreateAsync(run, given, item, cancellation));
         }
@@ -92,6 +92,9 @@ internal sealed class NamedRestore(
 
     private static DatabaseInfo? Find(IReadOnlyList<DatabaseInfo> present, RestoreItem item) =>
         present.FirstOrDefault(each => each.Name == item.Name && each.Phase != DatabasePhase.Dropping);
+
+    private static void ReportSkipped(Invocation run, RestoreItem item) =>
+        run.Inform($"skipping {item.Name}, which is already restored");
 
     // Repeating the creation changes nothing, and succeeds only with the same request ID.
     private static async Task<bool> IsOwnAsync(Invocation run, RestoreItem item, CancellationToken cancellation)
@@ -122,6 +125,20 @@ internal sealed class NamedRestore(
         }
     }
 
+    // The default database has no state "restoring". Only the marker of its accounts shows an unfinished restore.
+    private static async Task<bool> KeepsDefaultAsync(
+        Invocation run,
+        Connection connection,
+        RestoreItem item,
+        CancellationToken cancellation
+    ) =>
+        item.IsDefault
+        && (await RestoreVerb.InspectAsync(run, connection, cancellation)).Tables.Count > 0
+        && !(
+            item.Archived is { Source.Cluster: var source }
+            && (await RestoreTarget.QueryAsync(run, connection, true, false, cancellation)).IsRestoring(source)
+        );
+
     private async Task RestoreAllAsync(Invocation run, string given, CancellationToken cancellation)
     {
         archive.CheckFlagsForAll(run);
@@ -144,20 +161,6 @@ internal sealed class NamedRestore(
 
         IReadOnlyList<DatabaseInfo> present = await DatabaseCalls.ListAsync(run, cancellation);
         bool hasTables = (await RestoreVerb.InspectAsync(run, connection, cancellation)).Tables.Count > 0;
-        if (hasTables && !run.Typed.GetValue(flags.Yes) && !run.Typed.GetValue(flags.DryRun))
-        {
-            throw new FailureException(
-                new Failure(
-                    FailureCode.Refused,
-                    "--all is meant for a new cluster, but the default database has tables"
-                )
-                {
-                    Outcome = Outcome.NotApplied,
-                    Hints = ["add --dry-run to see the plan, or --yes to replace them"],
-                }
-            );
-        }
-
         using var scratch = new ScratchDirectory();
         using OpenArchive? open = archive.IsDirectoryRestore(run, given) ? null : archive.Open(run, given);
         RestoreTarget target = await RestoreTarget.QueryAsync(run, connection, hasTables, false, cancellation);
@@ -176,8 +179,16 @@ internal sealed class NamedRestore(
         }
 
         // The default database comes last, because a repeated restore recognizes the new cluster by it.
-        foreach (RestoreItem item in await PlanAsync(run, connection, items, present, cancellation) ?? [])
+        bool keepsDefault = await KeepsDefaultAsync(run, connection, items[^1], cancellation);
+        foreach (RestoreItem item in await PlanAsync(run, connection, items, present, keepsDefault, cancellation) ?? [])
         {
+            // The other databases may have taken hours.
+            keepsDefault |= await KeepsDefaultAsync(run, connection, item, cancellation);
+            if (item.IsDefault && keepsDefault)
+            {
+                break;
+            }
+
             try
             {
                 await run.Terminal.Out.WriteAsync(
@@ -204,11 +215,27 @@ internal sealed class NamedRestore(
                 );
             }
         }
+
+        if (keepsDefault && !run.Typed.GetValue(dryRun))
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Incomplete, "the default database has tables, so it wasn't replaced")
+                {
+                    Facts = ["the other databases are restored", "an earlier run may have restored this one too"],
+                    Hints =
+                    [
+                        open is null
+                            ? $"to replace it: graft restore {ShellWord.Of(items[^1].Path)}{run.Seeds.CommandSuffix}"
+                            : "to replace it, use --database default instead of --all",
+                    ],
+                }
+            );
+        }
     }
 
     private async Task WriteAllAsync(Invocation run, string url, string path, CancellationToken cancellation)
     {
-        if (run.Typed.GetValue(flags.DryRun))
+        if (run.Typed.GetValue(dryRun))
         {
             throw Failure.Usage("--dry-run and --to can't be used together: --to never changes the cluster");
         }
@@ -218,6 +245,7 @@ internal sealed class NamedRestore(
         foreach (RestoreItem item in await archive.ReadAllAsync(run, open, null, directory.PathOf, cancellation))
         {
             directory.Add(item.Name, item.Archived!.Database, item.Archived.Last.Value);
+            directory.Expect(item.Name, item.MaxBytes);
         }
 
         await directory.CompleteAsync(run);
@@ -229,6 +257,7 @@ internal sealed class NamedRestore(
         Connection connection,
         List<RestoreItem> items,
         IReadOnlyList<DatabaseInfo> present,
+        bool keepsDefault,
         CancellationToken cancellation
     )
     {
@@ -238,7 +267,7 @@ internal sealed class NamedRestore(
         }
 
         List<RestoreItem> remaining = items.FindAll(each =>
-            each.IsDefault || Find(present, each) is not { Phase: DatabasePhase.Open }
+            each.IsDefault ? !keepsDefault : Find(present, each) is not { Phase: DatabasePhase.Open }
         );
         RestoreSpace space = await RestoreSpace.CheckAsync(
             run,
@@ -247,11 +276,11 @@ internal sealed class NamedRestore(
             null,
             cancellation
         );
-        if (!run.Typed.GetValue(flags.DryRun))
+        if (!run.Typed.GetValue(dryRun))
         {
-            foreach (RestoreItem item in items.Except(remaining))
+            foreach (RestoreItem item in items.Except(remaining).Where(static each => !each.IsDefault))
             {
-                run.Inform($"skipping {item.Name}, which is already restored");
+                ReportSkipped(run, item);
             }
 
             return remaining;
@@ -302,19 +331,14 @@ internal sealed class NamedRestore(
             cancellation,
             item.Request
         );
-        return await FinishAsync(run.ForGroup(created.Id), given, item, cancellation);
-    }
 
-    // Only the state proves completion, because an application may create tables before the load.
-    private async Task<string> FinishAsync(
-        Invocation run,
-        string given,
-        RestoreItem item,
-        CancellationToken cancellation
-    )
-    {
-        string result = await replace(run, given, item with { IsCreated = true }, cancellation);
-        await DatabaseCalls.SetAsync(run, """{"restoring":false}""", cancellation);
-        return result;
+        // Unlike the list, this state is linearizable. Tables prove nothing, because an application may create them.
+        if (created.Phase == DatabasePhase.Restoring)
+        {
+            return await replace(run.ForGroup(created.Id), given, item with { IsCreated = true }, cancellation);
+        }
+
+        ReportSkipped(run, item);
+        return "";
     }
 }

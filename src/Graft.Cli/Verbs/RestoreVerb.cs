@@ -61,7 +61,7 @@ internal static class RestoreVerb
         };
         archive.AddTo(verb);
         var program = new ProgramRestore(archive, (dryRun, yes, copy, noCopy), ConvertForApplication);
-        var named = new NamedRestore(archive, (dryRun, yes), ReplaceAsync);
+        var named = new NamedRestore(archive, dryRun, ReplaceAsync);
         named.AddTo(verb);
         return verbs.With(verb, async (run, cancellation) =>
         {
@@ -259,6 +259,12 @@ internal static class RestoreVerb
                 () => DatabaseUpload.LoadAsync(run, connection, source.Path, "the database", cancellation),
                 cancellation
             );
+            if (GroupNames.IsAssigned(connection.Client.Group))
+            {
+                Invocation restored = run.ForGroup(connection.Client.Group);
+                await DatabaseCalls.EndRestoreAsync(restored, item is { IsCreated: true }, cancellation);
+            }
+
             foreach (string line in warning?.Split('\n').Except(source.Warnings, StringComparer.Ordinal) ?? [])
             {
                 run.Warn($"warning: {line}");

@@ -116,6 +116,14 @@ public sealed class NamedRestoreTests : IDisposable
         Assert.Equal("root", await ReadAsync("default"));
         Assert.Equal(["root"], server.Database.Machine.Accounts.Accounts.Keys);
 
+        // Once the restore is finished, applications write to the default database too.
+        await RunAsync("command", "UPDATE t SET owner = 'live'");
+        await ExpectAsync(
+            FailureCode.Incomplete,
+            [.. restore, "--yes", "--cluster-id", new DirectoryInfo(lostObjects).Name]
+        );
+        Assert.Equal(("live", "D10"), (await ReadAsync("default"), await ReadAsync(names[0])));
+
         // A registered database without data must not be left out silently.
         Directory.Delete(Path.Join(lostObjects, Graft.Archive.NameText.Tail), recursive: true);
         Directory.Delete(Path.Join(lostObjects, Graft.Archive.NameText.Databases), recursive: true);
@@ -140,7 +148,7 @@ public sealed class NamedRestoreTests : IDisposable
             (await RunAsync([.. export, "--allow-older"])).Talk,
             StringComparison.Ordinal
         );
-        Assert.Equal(names.Length, Directory.GetFiles(_scratch.PathOf("out")).Length);
+        Assert.Equal(names.Length, Directory.GetFiles(_scratch.PathOf("out"), "*.db").Length);
     }
 
     [Fact]
@@ -172,7 +180,7 @@ public sealed class NamedRestoreTests : IDisposable
         );
 
         Assert.Equal("ann", await ReadAsync("shop"));
-        Assert.Equal(0, Find("shop").Machine.State!.MaxBytes);
+        Assert.Equal(64 << 20, Find("shop").Machine.State!.MaxBytes);
         Assert.Contains("copy.db --database shop", restored.Out, StringComparison.Ordinal);
     }
 
@@ -182,10 +190,57 @@ public sealed class NamedRestoreTests : IDisposable
         string path = _scratch.PathOf("partial");
         using var directory = new DatabaseDirectory(path);
 
-        await directory.CompleteAsync(GraftProgram.Read(["sql"], new TestTerminal().Terminal), ["shop: no quorum"]);
+        directory.Expect("shop", 0);
+        await directory.CompleteAsync(GraftProgram.Read(["sql"], new TestTerminal().Terminal));
 
         FailureException refused = Assert.Throws<FailureException>(() => RestoreItem.ReadDirectory(path, null));
-        Assert.Equal("shop: no quorum", Assert.Single(refused.Failure.Facts));
+        Assert.Equal("missing: shop", Assert.Single(refused.Failure.Facts));
+    }
+
+    [Fact]
+    public async Task A_repeated_restore_keeps_a_database_that_was_completed_from_a_file()
+    {
+        string all = _scratch.PathOf("all");
+        await using GraftServer server = await StartAsync("node", archive: null);
+        await CreateAsync("shop", "ann");
+        await RunAsync("backup", all, "--all");
+        await RunAsync("database", "drop", "shop", "--yes");
+        RestoreItem item = RestoreItem.ReadDirectory(all, null)[0];
+        Invocation run = GraftProgram.Read(["sql", "--timeout", "4m", .. Login()], new TestTerminal().Terminal);
+        Assert.Equal(DatabasePhase.Restoring, (await BeginAsync()).Phase);
+
+        await RunAsync("restore", item.Path, "--database", "shop");
+        await RunAsync("command", "UPDATE t SET owner = 'live'", "--database", "shop");
+        await RunAsync("restore", all, "--all", "--yes", "--no-safety-copy");
+
+        Assert.Equal("live", await ReadAsync("shop"));
+        Assert.Equal(DatabasePhase.Open, (await BeginAsync()).Phase);
+
+        Task<DatabaseInfo> BeginAsync() =>
+            DatabaseCalls.CreateAsync(run, "shop", null, TestContext.Current.CancellationToken, item.Request);
+    }
+
+    [Fact]
+    public async Task A_restore_of_all_databases_to_a_time_has_those_that_existed_then()
+    {
+        string at;
+        await using (await StartAsync("lost", _archive))
+        {
+            await CreateAsync("shop", "ann");
+            at = TimeProvider.System.GetUtcNow().UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+            await RunAsync("command", "DELETE FROM t", "--database", "shop");
+            await CreateAsync("later", "eve");
+            await RunAsync("database", "drop", "shop", "--yes");
+            await CreateAsync("shop", "bob");
+            await RunAsync("archive", "snapshot", "--database", "shop");
+            await Poll.UntilAsync(async () => await new TestTerminal().RunAsync("archive", _archive) == 0);
+        }
+
+        await using GraftServer server = await StartAsync("new", archive: null);
+        await RunAsync("restore", _archive, "--all", "--at", at);
+
+        Assert.Equal(["default", "shop"], server.Databases!.All.Select(static each => each.Name));
+        await ExpectOwnerAsync("shop", "ann");
     }
 
     [Fact]
