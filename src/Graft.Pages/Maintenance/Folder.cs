@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 using Graft.Storage;
 
@@ -19,7 +20,6 @@ internal sealed class Folder(StoreParts parts)
     // An abandoned fold fills the disk for a moment, so it isn't repeated at every periodic check.
     private const int ChecksSkippedWhenFull = 30;
 
-    private byte[]? _run;
     private int _checksToSkip;
 
     /// <summary>Folds all segments that are durable and that no pin needs, if that frees enough.</summary>
@@ -192,7 +192,7 @@ internal sealed class Folder(StoreParts parts)
         ReadOnlySpan<Segment> segments
     )
     {
-        byte[] run = _run ??= new byte[RunBytes];
+        byte[] run = ArrayPool<byte>.Shared.Rent(RunBytes);
         int runBytes = 0;
         long writebackOffset = 0;
         long writebackBytes = 0;
@@ -225,6 +225,8 @@ internal sealed class Folder(StoreParts parts)
                 (writebackOffset, writebackBytes) = (end, 0);
             }
         }
+
+        ArrayPool<byte>.Shared.Return(run);
     }
 
     // Nearby hashes are written with one call, together with the unchanged hashes between them.
@@ -256,7 +258,7 @@ internal sealed class Folder(StoreParts parts)
     private void SetAside(RetiredGeneration retired)
     {
         Generation generation = retired.Generation;
-        Span<byte> image = (_run ??= new byte[RunBytes]).AsSpan(0, generation.PageSize);
+        Span<byte> image = new byte[generation.PageSize];
         try
         {
             for (long number = 1; number <= retired.PageCount; number++)

@@ -10,8 +10,8 @@ internal sealed class StoreMaintenance : IDisposable
     // Releasing a pin wakes nobody, to stay cheap, so the thread looks for work at this interval.
     private const int TickMilliseconds = 1000;
 
-    // The interval for a store that is one of many, while it has nothing to fold or scrub.
-    private const int IdleTickMilliseconds = 10_000;
+    // The interval for a store that is one of many, while it has nothing to fold or scrub. It has no thread then.
+    private const int IdleTickMilliseconds = 30_000;
     private const long ScrubPauseMilliseconds = 60 * 60 * 1000;
 
     private readonly StoreParts _parts;
@@ -19,7 +19,9 @@ internal sealed class StoreMaintenance : IDisposable
     private readonly ForeignWrites _foreignWrites;
     private readonly Lock _folding = new();
     private readonly object _signal = new();
-    private readonly Thread? _thread;
+    private readonly Timer? _restart;
+    private volatile Thread? _thread;
+    private long _scrubAt;
     private bool _isSignaled;
     private bool _isFlushDue;
     private bool _isSpaceShort;
@@ -31,20 +33,38 @@ internal sealed class StoreMaintenance : IDisposable
     {
         (_parts, _folder, Scrubber) = (parts, new Folder(parts), new Scrubber(parts.Versions));
         _foreignWrites = new ForeignWrites(parts);
-        if (!parts.Options.Inline)
+        if (parts.Options.Inline)
         {
-            _thread = new Thread(RunThread) { Name = "Graft page store", IsBackground = true };
-            _thread.UnsafeStart();
+            return;
         }
+
+        _scrubAt =
+            parts.Options.ScrubBytesPerSecond > 0 ? Environment.TickCount64 + ScrubPauseMilliseconds : long.MaxValue;
+        if (parts.Options.Shared is null)
+        {
+            StartThread();
+            return;
+        }
+
+        using (ExecutionContext.SuppressFlow())
+        {
+            _restart = new Timer(_ => Signal());
+        }
+
+        _restart.Change(IdleTickMilliseconds, Timeout.Infinite);
     }
 
     internal Scrubber Scrubber { get; }
+
+    /// <summary>Whether the background thread is running. Thread-safe.</summary>
+    internal bool HasThread => _thread is not null;
 
     /// <summary>Waits for the thread to exit. The store must have been closed, which ends a running fold.</summary>
     public void Dispose()
     {
         Signal();
         _thread?.Join();
+        _restart?.Dispose();
     }
 
     /// <summary>Starts a flush, followed by a fold if one is due.</summary>
@@ -75,10 +95,10 @@ internal sealed class StoreMaintenance : IDisposable
         Wake();
     }
 
-    /// <summary>Does the work of the thread's periodic check, if there is no thread.</summary>
+    /// <summary>Does the work of the thread's periodic check, if the store is inline.</summary>
     internal void Poll()
     {
-        if (_thread is null)
+        if (_parts.Options.Inline)
         {
             RunOnce();
         }
@@ -101,7 +121,26 @@ internal sealed class StoreMaintenance : IDisposable
         {
             _isSignaled = true;
             Monitor.Pulse(_signal);
+            if (_restart is not null && _thread is null && _parts.Health.IsUsable)
+            {
+                try
+                {
+                    StartThread();
+                }
+                catch (Exception exception) when (exception is OutOfMemoryException or ThreadStartException)
+                {
+                    // The process can't create more threads now.
+                    _restart.Change(TickMilliseconds, Timeout.Infinite);
+                }
+            }
         }
+    }
+
+    private void StartThread()
+    {
+        var thread = new Thread(RunThread) { Name = "Graft page store", IsBackground = true };
+        thread.UnsafeStart();
+        _thread = thread;
     }
 
     private void RunOnce()
@@ -124,7 +163,7 @@ internal sealed class StoreMaintenance : IDisposable
         TryFold(
             isSpaceShort ? 0
                 : isFoldDue ? 1
-                : _parts.Options.FoldBytes,
+                : _parts.FoldBytes,
             isSpaceShort || cancelsPins
         );
     }
@@ -162,23 +201,22 @@ internal sealed class StoreMaintenance : IDisposable
     private void RunThread()
     {
         long scrubBytes = _parts.Options.ScrubBytesPerSecond;
-        long scrubAt = scrubBytes > 0 ? Environment.TickCount64 + ScrubPauseMilliseconds : long.MaxValue;
         try
         {
-            while (WaitForWork(scrubAt))
+            while (WaitForWork())
             {
                 RunOnce();
                 if (Interlocked.Exchange(ref _isScrubDue, false) && scrubBytes > 0)
                 {
                     Scrubber.Restart();
-                    scrubAt = 0;
+                    _scrubAt = 0;
                 }
 
                 long now = Environment.TickCount64;
-                if (now >= scrubAt && _parts.Options.Shared?.TryScrub(now, now + TickMilliseconds) != false)
+                if (now >= _scrubAt && _parts.Options.Shared?.TryScrub(now, now + TickMilliseconds) != false)
                 {
                     long pause = Scrubber.Step(scrubBytes) ? ScrubPauseMilliseconds : TickMilliseconds;
-                    scrubAt = Environment.TickCount64 + pause;
+                    _scrubAt = Environment.TickCount64 + pause;
                 }
             }
         }
@@ -191,17 +229,24 @@ internal sealed class StoreMaintenance : IDisposable
         }
     }
 
-    private bool WaitForWork(long scrubAt)
+    private bool WaitForWork()
     {
         bool isIdle =
-            _parts.Options.Shared is not null
-            && _parts.Index.ClosedBytes + _parts.Generations.RetiredBytes < _parts.Options.FoldBytes
-            && scrubAt > Environment.TickCount64 + TickMilliseconds;
+            !Volatile.Read(ref _isFlushDue)
+            && _parts.Index.ClosedBytes + _parts.Generations.RetiredBytes < _parts.FoldBytes
+            && _scrubAt > Environment.TickCount64 + TickMilliseconds;
         lock (_signal)
         {
+            if (!_isSignaled && isIdle && _restart is not null)
+            {
+                _restart.Change(IdleTickMilliseconds, Timeout.Infinite);
+                _thread = null;
+                return false;
+            }
+
             if (!_isSignaled)
             {
-                Monitor.Wait(_signal, isIdle ? IdleTickMilliseconds : TickMilliseconds);
+                Monitor.Wait(_signal, TickMilliseconds);
             }
 
             _isSignaled = false;

@@ -37,6 +37,9 @@ internal sealed class PageStore : IDisposable
     /// <summary>The failure that stopped the store, or null. Thread-safe.</summary>
     internal PageStoreException? Failure => _parts.Health.Failure;
 
+    /// <inheritdoc cref="StoreMaintenance.HasThread"/>
+    internal bool HasThread => _maintenance.HasThread;
+
     /// <summary>The figures for status and metrics. Thread-safe.</summary>
     internal PageStoreSizes Sizes =>
         new(
@@ -241,7 +244,7 @@ internal sealed class PageStore : IDisposable
         {
             bool goesBack = applied < _parts.Versions.Newest.Applied;
             bool mustFlush = _writer.Commit(applied, tag, rows, replacesRows) || goesBack;
-            bool isFull = _parts.Journal.IsFull(_parts.Options.FlushBytes);
+            bool isFull = _parts.Journal.IsFull(_parts.FlushBytes);
             if (isFull)
             {
                 _parts.Journal.StartSegment(_writer.Rows);
@@ -257,11 +260,7 @@ internal sealed class PageStore : IDisposable
                 Flush();
             }
 
-            if (
-                mustFlush
-                || isFull
-                || _parts.Journal.LastCommit.Position - _flushRequestedAt >= _parts.Options.FlushBytes
-            )
+            if (mustFlush || isFull || _parts.Journal.LastCommit.Position - _flushRequestedAt >= _parts.FlushBytes)
             {
                 BeginFlush();
             }

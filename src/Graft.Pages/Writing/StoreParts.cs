@@ -12,4 +12,15 @@ internal sealed record StoreParts(
     PageCache Cache,
     PageReader Reader,
     VersionList Versions
-);
+)
+{
+    /// <inheritdoc cref="PageStoreOptions.FlushBytes"/>
+    internal long FlushBytes => Math.Min(Options.FlushBytes, JournalShare / 4);
+
+    /// <inheritdoc cref="PageStoreOptions.FoldBytes"/>
+    internal long FoldBytes => Math.Min(Options.FoldBytes, JournalShare);
+
+    // The active segment can't be reclaimed, so each of many stores keeps its journal in proportion to its files.
+    private long JournalShare =>
+        Options.Shared is null ? long.MaxValue : Math.Max(4 << 20, Versions.Newest.FileBytes / 4);
+}

@@ -72,6 +72,40 @@ public sealed class StoreThreadTests
             );
     }
 
+    [Fact]
+    public async Task One_of_many_stores_has_a_thread_only_while_it_has_work()
+    {
+        using var store = PageStore.Open(new MemoryDisk(), "pages", new() { Shared = new(1 << 20, 0) });
+        Replace(store, 1);
+
+        for (ulong version = 2; version < 5; version++)
+        {
+            await Poll.UntilAsync(() => !store.HasThread);
+            Write(store, version);
+            store.BeginFlush();
+            await Poll.UntilAsync(() => store.Durable.Value == version);
+        }
+
+        Assert.Null(store.Failure);
+    }
+
+    [Fact]
+    public void One_of_many_small_stores_keeps_a_small_journal()
+    {
+        using var store = PageStore.Open(new MemoryDisk(), "pages", new() { Inline = true, Shared = new(1 << 20, 0) });
+        store.Create(0, 64 << 10);
+        store.File(0).SetPageCount(1);
+        for (ulong version = 1; version <= 120; version++)
+        {
+            store.File(0).Modify(1).Fill((byte)version);
+            store.Commit(new LogIndex(version), [], []);
+        }
+
+        Assert.InRange(store.Sizes.JournalBytes, 2 << 20, 5 << 20);
+        store.Reclaim(cancelsPins: false);
+        Assert.InRange(store.Sizes.JournalBytes, 0, 1 << 20);
+    }
+
     // Version v writes its number to page 1 + v % Pages, so the expected value of any page follows from the version.
     private static ulong Expected(ulong version, uint page) => version + Pages - ((version + Pages + 1 - page) % Pages);
 
