@@ -16,6 +16,8 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
     private readonly TemporaryShare _temporary = new();
     private bool _disposed;
 
+    internal bool IsInline => inline;
+
     /// <summary>Whether a call is waiting for a thread.</summary>
     internal bool HasWaiters
     {

@@ -7,7 +7,7 @@ namespace Graft;
 /// <param name="NewMachine">A factory for the group's state machine.</param>
 internal sealed record HostedGroup(GroupId Id, Func<IServiceProvider, IStateMachine> NewMachine)
 {
-    /// <summary>The group of <c>Graft.Coordination</c>.</summary>
+    /// <summary>The group that is reserved for the coordination package.</summary>
     internal static readonly GroupId Reserved = new(1_000_000_000);
 
     /// <summary>Creates the group's typed interface, given the node and the ID. Null for an untyped group.</summary>
