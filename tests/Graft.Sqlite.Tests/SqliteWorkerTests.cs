@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests on which thread short work runs.</summary>
@@ -28,5 +30,37 @@ public sealed class SqliteWorkerTests
         release.Set();
 
         Assert.True(await later);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_job_waits_until_a_thread_can_start(bool beginsOnCaller, bool disposes)
+    {
+        using CancellationTokenSource limit = HangLimit.Start();
+        int starts = 0;
+        using var worker = new SqliteWorker("test", inline: false, isOnDemand: true)
+        {
+            InjectFault = () =>
+            {
+                if (++starts < 3)
+                {
+                    throw new InsufficientMemoryException();
+                }
+            },
+        };
+
+        Task job = beginsOnCaller
+            ? worker.RunAsync(static () => false, static () => { })
+            : worker.RunAsync(static () => { });
+        if (disposes)
+        {
+            worker.Dispose();
+            Assert.True(job.IsCompleted);
+        }
+
+        await job.WaitAsync(limit.Token);
+        Assert.Equal(3, starts);
     }
 }

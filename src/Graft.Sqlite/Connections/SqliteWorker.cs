@@ -15,6 +15,8 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal sealed class SqliteWorker : IDisposable
 {
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(50);
+
     private readonly Queue<(Action Work, TaskCompletionSource Done)> _jobs = new();
     private readonly string _name;
     private readonly bool _isInline;
@@ -24,6 +26,7 @@ internal sealed class SqliteWorker : IDisposable
     // The remainder of a job that started on a caller's thread. The remainder runs before all queued jobs.
     private (Action Work, TaskCompletionSource Done)? _remainder;
     private volatile Thread? _thread;
+    private ITimer? _retry;
     private bool _isTaken;
     private bool _isDisposed;
 
@@ -43,7 +46,7 @@ internal sealed class SqliteWorker : IDisposable
             : TaskCreationOptions.RunContinuationsAsynchronously;
         if (!inline && !isOnDemand)
         {
-            EnsureThread();
+            StartThread();
         }
     }
 
@@ -53,6 +56,11 @@ internal sealed class SqliteWorker : IDisposable
     /// <summary>The threads that <see cref="RunForClientAsync"/> prefers to the worker's own, if any.</summary>
     internal QueryThreads? SharedThreads { get; init; }
 
+    /// <summary>Fault injection for tests: called before a thread starts on demand, and may throw.</summary>
+    internal Action? InjectFault { get; init; }
+
+    private bool HasJobs_NeedsLock => _isTaken || _remainder is not null || _jobs.Count > 0;
+
     /// <summary>
     /// Stops the worker after the queued jobs. Waits for the worker thread to exit, unless called from that thread.
     /// </summary>
@@ -61,12 +69,14 @@ internal sealed class SqliteWorker : IDisposable
         lock (_jobs)
         {
             _isDisposed = true;
-            if (_isTaken)
+
+            // The thread exits only after all jobs, including one that is running on a caller's thread.
+            while (HasJobs_NeedsLock && !TryEnsureThread())
             {
-                // The thread exits only after the job that is running on a caller's thread.
-                EnsureThread();
+                Monitor.Wait(_jobs, RetryInterval);
             }
 
+            _retry?.Dispose();
             Monitor.Pulse(_jobs);
         }
 
@@ -194,22 +204,60 @@ internal sealed class SqliteWorker : IDisposable
         }
     }
 
-    // Needs the lock, except in the constructor.
+    // Needs the lock. At the process's limit on threads, the jobs wait until idle threads have exited. Failing them
+    // would halt a replica, or leave a job half done.
     private void EnsureThread()
     {
-        if (_thread is null)
+        if (!_isDisposed && !TryEnsureThread())
         {
-            var thread = new Thread(Run, InlineWork.LargeStackBytes) { Name = _name, IsBackground = true };
-            thread.UnsafeStart();
-            _thread = thread;
+            _retry ??= NodeTimer.Create(
+                TimeProvider.System,
+                static self => ((SqliteWorker)self!).Retry(),
+                this,
+                isBrief: true
+            );
+            _retry.Change(RetryInterval, Timeout.InfiniteTimeSpan);
         }
+    }
+
+    private void Retry()
+    {
+        lock (_jobs)
+        {
+            EnsureThread();
+        }
+    }
+
+    private bool TryEnsureThread()
+    {
+        try
+        {
+            if (_thread is null)
+            {
+                InjectFault?.Invoke();
+                StartThread();
+            }
+
+            return true;
+        }
+        catch (Exception exception) when (exception is OutOfMemoryException or ThreadStartException)
+        {
+            return false;
+        }
+    }
+
+    private void StartThread()
+    {
+        var thread = new Thread(Run, InlineWork.LargeStackBytes) { Name = _name, IsBackground = true };
+        thread.UnsafeStart();
+        _thread = thread;
     }
 
     private bool TryTake()
     {
         lock (_jobs)
         {
-            bool isFree = !_isTaken && !_isDisposed && _remainder is null && _jobs.Count == 0;
+            bool isFree = !_isDisposed && !HasJobs_NeedsLock;
             _isTaken |= isFree;
             return isFree;
         }
@@ -248,7 +296,7 @@ internal sealed class SqliteWorker : IDisposable
                         return;
                     }
 
-                    if (!Monitor.Wait(_jobs, _idleMax) && !_isTaken && _remainder is null && _jobs.Count == 0)
+                    if (!Monitor.Wait(_jobs, _idleMax) && !HasJobs_NeedsLock)
                     {
                         _thread = null;
                         return;

@@ -9,8 +9,14 @@ namespace Graft.Sqlite;
 /// <param name="structure">Checks the version before it is written.</param>
 /// <param name="store">The version's store.</param>
 /// <param name="saved">Called once the snapshot of an undamaged database is durable.</param>
-internal sealed class EffectsImage(ReaderPin pin, StructureCheck structure, PageStore store, Action saved)
-    : IFlushingImage
+/// <param name="slots">Limits the images that are written at once; null for no limit.</param>
+internal sealed class EffectsImage(
+    ReaderPin pin,
+    StructureCheck structure,
+    PageStore store,
+    Action saved,
+    SemaphoreSlim? slots
+) : IFlushingImage
 {
     private const int PageBytes = FixedSettings.PageSize;
     private const int PagesPerWrite = 256;
@@ -31,6 +37,27 @@ internal sealed class EffectsImage(ReaderPin pin, StructureCheck structure, Page
     {
         ReaderPin open = _pin ?? throw new ObjectDisposedException(nameof(EffectsImage));
         store.Flush();
+        await (slots?.WaitAsync(cancellation) ?? Task.CompletedTask);
+        try
+        {
+            await CheckAndWriteAsync(open, image, cancellation);
+        }
+        finally
+        {
+            slots?.Release();
+        }
+    }
+
+    public void OnSnapshotDurable()
+    {
+        if (_isSound)
+        {
+            saved();
+        }
+    }
+
+    private async ValueTask CheckAndWriteAsync(ReaderPin open, Stream image, CancellationToken cancellation)
+    {
         bool isDamaged = await structure.FindsDamageAsync(open, cancellation);
         FileVersion file = open.Version.File(StoredFile.Id);
         ExecutionId last = ExecutionTag.Read(open.Version.Tag.Span);
@@ -48,14 +75,6 @@ internal sealed class EffectsImage(ReaderPin pin, StructureCheck structure, Page
         }
 
         _isSound = !isDamaged;
-    }
-
-    public void OnSnapshotDurable()
-    {
-        if (_isSound)
-        {
-            saved();
-        }
     }
 
     private static async ValueTask<ulong> WritePagesAsync(

@@ -218,7 +218,8 @@ internal sealed class EffectsReplica : IReplica
         _subscribers.RollBack();
     }
 
-    public IStateImage Capture() => new EffectsImage(PinForCheck(), _structure, _store, DeleteStatementFile);
+    public IStateImage Capture() =>
+        new EffectsImage(PinForCheck(), _structure, _store, DeleteStatementFile, _services.SnapshotSlots);
 
     public SqliteImage CaptureForBackup()
     {

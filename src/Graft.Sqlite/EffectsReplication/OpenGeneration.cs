@@ -57,7 +57,8 @@ internal sealed class OpenGeneration : ITransactionSource
                 pin.Pages.Factory.OpenFunctions(entryClock: false),
                 Rules,
                 _services.Time,
-                _services.Options.Inline
+                _services.Options.Inline,
+                isOnDemand: _services.Options.IsNamed
             )
             {
                 Times = Factory.Times,

@@ -164,5 +164,7 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
         }
     }
 
-    private SqliteWorker NewWorker() => new("SQLite check", services.Options.Inline);
+    // The snapshots of many databases would block the thread pool, so their copies continue on the check's thread.
+    private SqliteWorker NewWorker() =>
+        new("SQLite check", services.Options.Inline, keepsCaller: services.Options.IsNamed);
 }

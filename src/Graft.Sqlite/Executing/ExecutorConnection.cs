@@ -126,13 +126,6 @@ internal sealed class ExecutorConnection : IDisposable
         }
     }
 
-    /// <summary>Frees the cached statements and pages.</summary>
-    internal void ReleaseCaches()
-    {
-        Session.Cache.Clear();
-        Session.Connection.ReleasePages();
-    }
-
     /// <summary>Closes the connection. An open transaction is rolled back, which may write to the pages.</summary>
     public void Dispose()
     {

@@ -12,8 +12,6 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal sealed class WriterPages : IDisposable
 {
-    private const int JournalMemoryBytes = 8 << 20;
-
     private readonly DatabaseView _view = new();
     private bool _isDisposed;
 
@@ -21,9 +19,11 @@ internal sealed class WriterPages : IDisposable
     /// <param name="files">Provides the engine, and the file system for the files of sorts.</param>
     /// <param name="file">The pages: an empty file, or one with a normalized header.</param>
     /// <param name="scratch">Stores the rollback journal of a large transaction.</param>
+    /// <param name="isNamed">Whether the database is one of many, and must keep little memory.</param>
     /// <exception cref="SqliteException">The database has been closed.</exception>
-    internal WriterPages(ConnectionFactory files, IPageFile file, PageScratch scratch)
+    internal WriterPages(ConnectionFactory files, IPageFile file, PageScratch scratch, bool isNamed = false)
     {
+        JournalMemoryBytes = isNamed ? 256 << 10 : 8 << 20;
         _view.Show(file, file, version: 0);
         Factory = files.Over(
             new PageVfs(files, _view, () => new RollbackJournal(scratch, JournalMemoryBytes))
@@ -41,6 +41,9 @@ internal sealed class WriterPages : IDisposable
             return false;
         };
     }
+
+    /// <summary>The memory that each journal may use. It is kept until the connection closes.</summary>
+    internal int JournalMemoryBytes { get; }
 
     /// <summary>The connection's own factory.</summary>
     internal ConnectionFactory Factory { get; }

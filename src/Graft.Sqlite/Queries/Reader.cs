@@ -29,13 +29,17 @@ internal sealed class Reader : IDisposable
         SqlRules rules,
         TimeProvider time,
         bool inline,
-        PinnedView? external = null
+        PinnedView? external = null,
+        bool isOnDemand = false
     )
     {
         (Connection, Rules, External) = (connection, rules, external);
         Hooks = new ReaderHooks(connection, time);
         Functions = new MeteredFunctions(connection, functions, SqlErrors.Standard, isQuery: true, marksSubtypes: true);
-        Worker = new SqliteWorker("SQLite reader", inline) { SharedThreads = QueryThreads.Shared };
+        Worker = new SqliteWorker("SQLite reader", inline, isOnDemand: isOnDemand)
+        {
+            SharedThreads = QueryThreads.Shared,
+        };
         Answer = new SqlAnswerWriter();
         Gate = new StatementGate(connection, SqlErrors.Standard, RuleSets.Newest);
         try

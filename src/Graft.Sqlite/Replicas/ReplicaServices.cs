@@ -82,6 +82,9 @@ internal sealed class ReplicaServices
     /// <inheritdoc cref="ExecutorHost.SharedPages"/>
     internal SharedPageBudget? SharedPages => Options.IsNamed ? Budgets.Pages : null;
 
+    /// <inheritdoc cref="NodeBudgets.Snapshots"/>
+    internal SemaphoreSlim? SnapshotSlots => Options is { IsNamed: true, Inline: false } ? Budgets.Snapshots : null;
+
     /// <summary>The writer thread, which serializes changes to the state with the start of transactions.</summary>
     internal SqliteWorker Writer { get; }
 

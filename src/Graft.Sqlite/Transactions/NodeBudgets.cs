@@ -22,6 +22,9 @@ internal sealed class NodeBudgets(SqliteMemory? memory)
 
     internal TransactionSlots Transactions { get; } = new();
 
+    /// <summary>Limits the named databases' concurrent snapshots. Each needs a thread and a page cache.</summary>
+    internal SemaphoreSlim Snapshots { get; } = new(2);
+
     /// <summary>Lets one database at a time change its engine, because that copies the database.</summary>
     internal bool TryBeginUpgrade(object database) =>
         (Interlocked.CompareExchange(ref _upgrading, database, null) ?? database) == database;

@@ -101,7 +101,7 @@ internal sealed class DiskGovernor(
 
     /// <summary>How much log a group may keep on each side of its snapshot; null while the log is short.</summary>
     internal long? LogShare =>
-        Ledger.GroupCount is > FewGroups and int groups && log.DiskBytes > SharedLogBytesMax
+        Ledger is { HasNamedGroups: true, GroupCount: > FewGroups and int groups } && log.DiskBytes > SharedLogBytesMax
             ? SharedLogBytesMax / 4 / groups
             : null;
 

@@ -15,10 +15,13 @@ internal sealed class DiskLedger
     private long _admittedBytes;
     private long _expectedBytes;
     private long _unsavedBytes;
-    private bool _hasNamedGroups;
+    private volatile bool _hasNamedGroups;
     private volatile int _groupCount;
 
     internal int GroupCount => _groupCount;
+
+    /// <summary>Whether the node has hosted a named group since it started.</summary>
+    internal bool HasNamedGroups => _hasNamedGroups;
 
     /// <summary>The space of the writes that the groups have admitted as leaders, but not applied yet.</summary>
     internal long AdmittedBytes => Volatile.Read(ref _admittedBytes);
@@ -100,7 +103,7 @@ internal sealed class DiskLedger
         }
     }
 
-    /// <summary>Returns how much the other groups' snapshots must grow before the shared log can be freed.</summary>
+    /// <summary>Returns how much the other groups' files must grow before the shared log can be freed.</summary>
     /// <remarks>Zero without named groups, where <see cref="LargestSnapshotCost"/> alone is kept free.</remarks>
     internal long SumUnsavedBytes(GroupId except)
     {

@@ -16,6 +16,6 @@ internal readonly record struct GroupUsage(
     string? HistoryAdvice = null
 )
 {
-    /// <summary>How much larger the next snapshot will be than the newest.</summary>
+    /// <summary>The growth of the state's files at the next fold, plus that of the next snapshot.</summary>
     internal long UnsavedBytes { get; init; }
 }

@@ -68,7 +68,9 @@ internal sealed class GrowthLimit(DiskGovernor governor, GroupId group, RaftCore
                 machine?.HistoryAdvice
             )
             {
-                UnsavedBytes = Math.Max(0, budget.SnapshotBytes - budget.NewestBytes - (budget.WrittenBytes ?? 0)),
+                UnsavedBytes =
+                    budget.PendingBytes
+                    + Math.Max(0, budget.SnapshotBytes - budget.NewestBytes - (budget.WrittenBytes ?? 0)),
             }
         );
     }
