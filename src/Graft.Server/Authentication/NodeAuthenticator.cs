@@ -144,6 +144,7 @@ internal sealed class NodeAuthenticator(
                 monitor?.State is { } own && (own != AccountState.Current || secrets is not null) ? own : State(),
             WaitForState = async cancellation =>
             {
+                CallerContext.Leave();
                 await (monitor?.WaitAsync(cancellation) ?? ValueTask.CompletedTask);
                 await WaitForState(cancellation);
             },
@@ -425,6 +426,12 @@ internal sealed class NodeAuthenticator(
     internal Verifier? Find(LoginKind kind, string name)
     {
         EnsureAccountsLoaded(kind);
+        if (Root is { } root && !IsOwn(kind, name))
+        {
+            // Outdated accounts could accept a former administrator, or make a current one's client give up.
+            root.EnsureAccountsLoaded(kind);
+        }
+
         Verifier? found = Lookup(kind, name);
         if (found is null && kind == LoginKind.Token && accounts().Tokens.GetValueOrDefault(name) is { } expired)
         {
