@@ -74,7 +74,8 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
             GraftNode node = host!.Node;
             if (node.NamedGroups.List().Count == 0 && node.Group().Members.Find(node.Id) is not { IsWitness: true })
             {
-                await host.CatchUpAsync(timeout, cancellation);
+                // Without a quorum, a wrong name shouldn't hold a request for its whole timeout.
+                await host.CatchUpAsync(timeout < HandshakeTimeout ? timeout : HandshakeTimeout, cancellation);
             }
 
             return node.NamedGroups.List().Count > 0;

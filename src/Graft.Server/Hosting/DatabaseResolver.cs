@@ -62,10 +62,11 @@ internal sealed class DatabaseResolver(ApiServices node)
 
         try
         {
-            bool hasName =
-                _files is null
-                && exchange.Parameters.Find(DatabaseSelector.Parameter) is not (null or OwnDatabase.Name);
-            if ((hasName || DatabaseSelector.HasNamespace(exchange.Request)) && await RefuseIfSingleAsync(exchange))
+            string? name = _files is null ? exchange.Parameters.Find(DatabaseSelector.Parameter) : null;
+            bool hasName = name is not (null or OwnDatabase.Name);
+            bool isOther =
+                (hasName && DatabaseSelector.IsOther(name)) || DatabaseSelector.HasNamespace(exchange.Request);
+            if (isOther && await RefuseIfSingleAsync(exchange))
             {
                 return null;
             }
@@ -93,7 +94,7 @@ internal sealed class DatabaseResolver(ApiServices node)
         }
     }
 
-    // A cluster without named databases refuses a name as release 0.4.0 does, before any login.
+    // A cluster without named databases refuses an unknown name as release 0.4.0 does, before any login.
     private async ValueTask<bool> RefuseIfSingleAsync(RequestContext exchange)
     {
         const string Advice = "this cluster has only one database; select none, or see graft help database";
@@ -158,6 +159,12 @@ internal sealed class DatabaseResolver(ApiServices node)
         if (services is not null && route is not { IsClusterWide: true })
         {
             caller = await services.Logins.ConfirmAsync(caller, exchange.Timeout, exchange.Aborted);
+
+            // That check may have caught up with a drop. An administrator's login is also valid in a successor.
+            if (caller is { IsExternal: true } && services.Logins.IsDropped)
+            {
+                services = await FindAsync(exchange, selector, mayBeOutdated: false);
+            }
         }
 
         if (caller is null)

@@ -80,12 +80,15 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
         request.Headers.Authorization = $"Basic {Convert.ToBase64String(login, start, count - start)}";
     }
 
-    /// <summary>Returns whether a header selects a namespace other than exactly <c>default</c>.</summary>
+    /// <summary>Returns whether a selector's value is anything but a name of the default database.</summary>
+    internal static bool IsOther(string? name) => string.IsNullOrEmpty(name) || !DatabaseNames.IsDefault(name);
+
+    /// <summary>Returns whether a header selects a namespace other than the default database.</summary>
     internal static bool HasNamespace(HttpRequest request) =>
-        (request.Headers[Header] is { Count: > 0 } names && names.Any(static each => each != DatabaseNames.Default))
+        (request.Headers[Header] is { Count: > 0 } names && names.Any(IsOther))
         || (
             request.Headers[BinaryHeader] is { Count: > 0 } encoded
-            && encoded.Any(static each => each is not ("ZGVmYXVsdA" or "ZGVmYXVsdA=="))
+            && encoded.Any(static each => !Base64Url.IsValid(each) || IsOther(Decode(each ?? "")))
         );
 
     /// <summary>Reads all selectors of a request.</summary>

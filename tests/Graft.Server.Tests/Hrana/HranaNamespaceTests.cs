@@ -120,7 +120,9 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         (string, string)[] headers =
         [
             ("x-namespace", "default"),
+            ("x-namespace", "Main"),
             ("X-Graft-Database-Id", "1"),
+            ("x-namespace-bin", "bWFpbg"),
             ("x-namespace-bin", "ZGVmYXVsdA"),
             ("x-namespace-bin", "ZGVmYXVsdA=="),
         ];
@@ -133,17 +135,10 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
         }
 
         Assert.Equal(HttpStatusCode.SwitchingProtocols, await ConnectAsync("/dev/default"));
-        Assert.Contains("\"values\":[[1]]", await Client.GetAsync(CountTables), StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Other_names_for_the_default_database_require_a_named_one()
-    {
-        AssertRejected(await Client.PostAsync("/dev/Main/v2/pipeline", Pipeline));
-
-        await CreateAsync();
-
-        Assert.Matches("^200", await Client.PostAsync("/dev/Main/v2/pipeline", Pipeline));
+        foreach (string option in (string[])["", "&database=default", "&database=Main"])
+        {
+            Assert.Contains("\"values\":[[1]]", await Client.GetAsync(CountTables + option), StringComparison.Ordinal);
+        }
     }
 
     private async Task CreateAsync() =>
