@@ -27,6 +27,8 @@ public sealed class DatabaseSelectorTests(Browser browser)
         await Assertions.Expect(visit.Page.Locator("a[href*='pears']").First).ToBeVisibleAsync();
         await Assertions.Expect(visit.Page.GetByText("apples")).ToHaveCountAsync(0);
         await Assertions.Expect(selector).ToHaveValueAsync("blog");
+        await visit.Page.Locator("nav.side a[href='#/settings']").ClickAsync();
+        await Assertions.Expect(visit.Page.GetByText("max-size")).ToBeVisibleAsync();
         Assert.Empty(await visit.FindBarriersAsync());
     }
 }

@@ -18,8 +18,6 @@ internal sealed class StatusReport(
     NodeHealthCollector vitals
 )
 {
-    private readonly DateTimeOffset _began = TimeProvider.System.GetUtcNow();
-
     /// <param name="caller">The requesting user. Not every user may see the failures of other users' writes.</param>
     internal async Task<JsonObject> OfAllAsync(Caller caller)
     {
@@ -49,9 +47,9 @@ internal sealed class StatusReport(
             ["node"] = new JsonObject
             {
                 ["name"] = cluster.Node.Name ?? cluster.Node.Id.ToString(),
-                ["start_time"] = _began.ToString("O", CultureInfo.InvariantCulture),
+                ["start_time"] = cluster.StartedAt.ToString("O", CultureInfo.InvariantCulture),
                 ["current_time"] = now.ToString("O", CultureInfo.InvariantCulture),
-                ["uptime"] = Text(now - _began),
+                ["uptime"] = Text(now - cluster.StartedAt),
             },
             ["memory"] = new JsonObject
             {
@@ -288,6 +286,7 @@ internal sealed class StatusReport(
                     ["changes"] = OfChanges(machine),
                     ["extensions"] = machine.EnabledExtensions?.ToString(),
                     ["loaded_extensions"] = machine.Extensions.Available,
+                    ["max_size"] = machine.State is { MaxBytes: > 0 and var limit } ? limit : null,
                     ["settings"] = SettingsApi.Describe(machine.ClusterSettings),
                 }
                 : null,

@@ -41,6 +41,9 @@ internal sealed class ClusterView
 
     internal GraftNode Node { get; }
 
+    /// <summary>When the server started. The views of all databases share this value.</summary>
+    internal DateTimeOffset StartedAt { get; } = TimeProvider.System.GetUtcNow();
+
     internal GraftGroup Group { get; private set; }
 
     /// <summary>The name of this view's database, or null for the default database.</summary>

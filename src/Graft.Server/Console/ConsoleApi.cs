@@ -33,10 +33,14 @@ internal static class ConsoleApi
         ];
     }
 
-    internal static Route[] DatabaseRoutes(ClusterView cluster, ISqlDatabase database, NodeHealthCollector vitals)
+    internal static Route[] DatabaseRoutes(
+        ClusterView cluster,
+        ISqlDatabase database,
+        NodeHealthCollector vitals,
+        StatementsApi statements
+    )
     {
         var schema = new SchemaApi(cluster, database, vitals);
-        var statements = new StatementsApi(database);
         return
         [
             new Route("/api/v1/schema", RequiredPermission.Reading)

@@ -44,6 +44,7 @@ internal sealed class DatabaseServices : IAsyncDisposable
         Hrana = node.CreateHranaResources(database, cluster.DatabaseName is null ? null : node.Default.Hrana);
         Streams = new HranaStreamRegistry(cluster.Node.Id, TimeProvider.System, cluster.NamedGroup);
         Sockets = new HranaSockets(Hrana, logins, _closing.Token);
+        Statements = new StatementsApi(database);
         _routes = new Lazy<Route[]>(() => RouteTable.ForDatabase(node, this));
         _calls = new Lazy<Route[]>(() => RouteTable.CreateRpc(node, this));
     }
@@ -65,6 +66,9 @@ internal sealed class DatabaseServices : IAsyncDisposable
     internal HranaStreamRegistry Streams { get; }
 
     internal HranaSockets Sockets { get; }
+
+    /// <summary>Created with the database, because it records when the statistics began.</summary>
+    internal StatementsApi Statements { get; }
 
     /// <summary>The database's routes, except the gRPC calls.</summary>
     internal Route[] Routes => _routes.Value;

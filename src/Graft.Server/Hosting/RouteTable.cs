@@ -60,7 +60,7 @@ internal static class RouteTable
             .. new WebhooksApi(cluster, services.Database, services.Changes, TimeProvider.System).Routes.Select(
                 static route => route with { Selects = DatabaseSelection.Own }
             ),
-            .. ConsoleApi.DatabaseRoutes(cluster, services.Database, node.Vitals),
+            .. ConsoleApi.DatabaseRoutes(cluster, services.Database, node.Vitals, services.Statements),
             .. new HranaHttp(services.Hrana, services.Streams, services.Logins, node.Relay, cluster, claims).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files, claims).Routes,
         ];

@@ -1,5 +1,5 @@
 // @ts-check
-import { databaseFlag, del, get, sentence } from '../core/api.js';
+import { databaseFlag, del, get, namedDatabase, sentence } from '../core/api.js';
 import { command, heading, panel, pending, when } from '../core/blocks.js';
 import { tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
@@ -130,9 +130,10 @@ function clusterPanel(database) {
     changes: changes ? `on, kept for ${span(changes.max_age_seconds)} or up to ${size(changes.max_bytes)}` : 'off',
     extensions: database.extensions,
     ...others,
+    ...(namedDatabase ? { max_size: database.max_size ? size(database.max_size) : 'off' } : {}),
   };
   return panel(
-    'Cluster settings',
+    namedDatabase ? `Settings of ${namedDatabase}` : 'Cluster settings',
     h(
       'dl.facts',
       Object.entries(all).map(([name, value]) => [
