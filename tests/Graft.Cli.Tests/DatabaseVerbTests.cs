@@ -6,6 +6,7 @@ namespace Graft.Cli.Tests;
 public sealed class DatabaseVerbTests(ImportServer server) : IClassFixture<ImportServer>
 {
     private const int Refused = (int)FailureCode.Refused;
+    private const int Findings = (int)FailureCode.Findings;
 
     [Fact]
     [Trait("Tier", "All")]
@@ -40,7 +41,7 @@ public sealed class DatabaseVerbTests(ImportServer server) : IClassFixture<Impor
             ("pears", ["query", "SELECT name FROM sqlite_master"]),
             ("pears", ["dump"]),
             ("pears", ["sql", ".dump"]),
-            ("pears", ["log", "list"]),
+            ("pears", ["log", "inspect", "--json"]),
             ("47s", ["configuration"]),
         ];
 
@@ -54,6 +55,28 @@ public sealed class DatabaseVerbTests(ImportServer server) : IClassFixture<Impor
             await server.RunAsync(Refused, [.. words, "--database", "missing"]);
         }
     }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task Doctor_checks_the_foreign_keys_of_the_selected_database_and_reports_omitted_ones()
+    {
+        await server.RunAsync(0, "database", "create", "wiki");
+        await server.RunAsync(0, "command", "CREATE TABLE page(a REFERENCES gone)", "--database", "wiki");
+
+        TestTerminal named = await server.RunAsync(Findings, "doctor", "--strict", "--database", "wiki");
+        TestTerminal usual = await server.RunAsync(Findings, "doctor", "--strict");
+
+        Assert.Contains("references table gone", named.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain("check omits", named.Out, StringComparison.Ordinal);
+        Assert.Contains("the foreign key check omits", usual.Out, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("status")]
+    [InlineData("doctor")]
+    [InlineData("dashboard")]
+    public Task A_command_for_the_whole_cluster_refuses_an_unknown_name(string verb) =>
+        server.RunAsync(Refused, verb, "--database", "missing");
 
     [Theory]
     [InlineData("", "command", "SELECT 1")]

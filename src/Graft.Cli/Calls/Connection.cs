@@ -45,6 +45,29 @@ internal sealed class Connection : IAsyncDisposable
 
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 
+    /// <summary>Rejects an unknown <c>--database</c> in a command that might not connect to that database.</summary>
+    internal static async Task CheckDatabaseAsync(Invocation run, CancellationToken cancellation)
+    {
+        if (GroupNames.IsDefault(run.DatabaseFlag))
+        {
+            return;
+        }
+
+        try
+        {
+            await using var connection = new Connection(run.ForSpecifiedDatabase());
+            await connection.CallAsync(
+                CallKind.Read,
+                static async (client, cancel) => await client.DescribeAsync(default, cancel),
+                cancellation
+            );
+        }
+        catch (FailureException failed) when (failed.Failure.Code is FailureCode.Unreachable or FailureCode.NoQuorum)
+        {
+            // The command itself reports an outage.
+        }
+    }
+
     /// <summary>Makes a call and converts exceptions to failures. Shows a waiting notice if the call is slow.</summary>
     internal async Task<T> CallAsync<T>(
         CallKind kind,
@@ -85,15 +108,6 @@ internal sealed class Connection : IAsyncDisposable
                 : null;
             if (FailureMap.Of(thrown, kind, _run.Seeds, timeout, seen) is { } failure)
             {
-                // Only a missing default group suggests another version.
-                if (
-                    thrown is RejectedException { Reason: RejectReason.NoSuchGroup }
-                    && _run.Selection is not { Name: null, Id: null }
-                )
-                {
-                    failure = failure with { Code = FailureCode.Refused, Message = "the database was not found" };
-                }
-
                 failure = FailureMap.WithConnectAdvice(
                     failure,
                     Client.ListConnectErrors(),

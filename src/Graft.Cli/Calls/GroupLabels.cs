@@ -35,11 +35,31 @@ internal static class GroupLabels
     }
 
     /// <summary>Lists the named databases that a command has omitted, unless the user selected a database.</summary>
-    internal static async Task ReportOmittedAsync(Invocation run, NodeAddress node, CancellationToken cancellation)
+    internal static async Task ReportOmittedAsync(Invocation run, NodeAddress? node, CancellationToken cancellation) =>
+        ReportOmitted(run, await FindOmittedAsync(run, node, cancellation));
+
+    /// <summary>Returns the named databases that a node knows, or none if the user selected a database.</summary>
+    /// <remarks>Without a node, this asks the first seed that is reachable.</remarks>
+    internal static async Task<string[]> FindOmittedAsync(
+        Invocation run,
+        NodeAddress? node,
+        CancellationToken cancellation
+    )
     {
+        if (run.IsDatabaseSelected)
+        {
+            return [];
+        }
+
+        CallConnection? open = null;
+        IEnumerable<NodeAddress> nodes = node is { } only ? [only] : run.Seeds.Addresses;
+        foreach (NodeAddress each in nodes.OrderBy(seed => run.Lines.Find(seed) is null))
+        {
+            open ??= await OtherGroups.TryConnectAsync(run, each, run.Timeout, cancellation);
+        }
+
         if (
-            !run.IsDatabaseSelected
-            && await OtherGroups.TryConnectAsync(run, node, run.Timeout, cancellation) is { } open
+            open is not null
             && await OtherGroups.TryCallAsync(
                 open,
                 CallMethod.ListKnownGroups,
@@ -53,8 +73,10 @@ internal static class GroupLabels
         )
         {
             Func<GroupId, string?>? nameOf = await TryQueryAsync(run, omitted, cancellation);
-            ReportOmitted(run, Array.ConvertAll(omitted, id => nameOf?.Invoke(id) ?? $"ID {id.Value}"));
+            return Array.ConvertAll(omitted, id => nameOf?.Invoke(id) ?? $"ID {id.Value}");
         }
+
+        return [];
     }
 
     /// <summary>Warns even with <c>--quiet</c>, because a scheduled backup may predate the databases.</summary>

@@ -36,6 +36,29 @@ internal sealed class ForeignKeyChecks(
     // doesn't shorten.
     private static readonly TimeSpan SchemaTime = TimeSpan.FromSeconds(5);
 
+    /// <summary>Checks the selected database. Without a selection, reports the omitted ones.</summary>
+    internal static async Task AddSelectedAsync(
+        Checks checks,
+        Invocation run,
+        Connection connection,
+        TimeSpan limit,
+        CancellationToken cancellation
+    )
+    {
+        run = run.ForSpecifiedDatabase();
+        await using Connection? named = run.Database is null ? null : new Connection(run);
+        await AddAsync(checks, run, named ?? connection, limit, cancellation);
+        if (await GroupLabels.FindOmittedAsync(run, null, cancellation) is [_, ..] omitted)
+        {
+            checks.Add(
+                CheckLevel.Ok,
+                $"the foreign key check omits {Words.Count(omitted.Length, "named database")} ({Abridge(omitted)})",
+                "to check one:",
+                $"graft doctor --database NAME{run.Seeds.CommandSuffix}"
+            );
+        }
+    }
+
     /// <summary>Checks the database of a cluster whose state machine is SQLite.</summary>
     internal static Task AddAsync(
         Checks checks,
@@ -45,7 +68,12 @@ internal sealed class ForeignKeyChecks(
         CancellationToken cancellation
     )
     {
-        return new ForeignKeyChecks(checks, QueryAsync, run.Terminal.Time, run.Seeds.CommandSuffix).AddAsync(limit);
+        return new ForeignKeyChecks(
+            checks,
+            QueryAsync,
+            run.Terminal.Time,
+            run.Selection.Suffix + run.Seeds.CommandSuffix
+        ).AddAsync(limit);
 
         async Task<SqlResult> QueryAsync(SqlStatement statement, TimeSpan timeMax)
         {
@@ -142,12 +170,11 @@ internal sealed class ForeignKeyChecks(
 
         if (skipped.Count > 0)
         {
-            string names = string.Join(", ", skipped.Take(NamesMax)) + (skipped.Count > NamesMax ? ", ..." : "");
             checks.Add(
                 CheckLevel.Warn,
                 TextTable.Clean(
                     $"{skipped.Count} of {Words.Count(parents.Count, "table")} not checked for orphaned rows "
-                        + $"({names}): {stopped}"
+                        + $"({Abridge(skipped)}): {stopped}"
                 ),
                 $"allow more time with {Option}, or skip the check with {Option} off"
             );
@@ -157,6 +184,9 @@ internal sealed class ForeignKeyChecks(
             checks.Add(CheckLevel.Ok, $"no orphaned rows in {Words.Count(parents.Count, "table")} with foreign keys");
         }
     }
+
+    private static string Abridge(IReadOnlyList<string> names) =>
+        string.Join(", ", names.Take(NamesMax)) + (names.Count > NamesMax ? ", ..." : "");
 
     private static string MessageOf(SqlResult result) =>
         (result as SqlFailure)?.Message ?? "the query returned no result";

@@ -66,7 +66,7 @@ internal sealed record DatabaseChoice(string? Text, GroupId? Id = null)
         return flag is "" ? throw Failure.Usage("--database: expected a name, found an empty value")
             : AppliesTo(verb)
                 ? new DatabaseChoice(flag ?? CheckVariable(configured is "" ? null : configured, variable))
-            : flag is null || verb is "config" or "status" ? None
+            : flag is null || verb is "config" or "doctor" or "status" ? None
             : throw Failure.Usage($"--database doesn't apply to graft {verb}", $"graft help {verb}");
     }
 
@@ -79,6 +79,18 @@ internal sealed record DatabaseChoice(string? Text, GroupId? Id = null)
 
     /// <summary>Returns whether a top-level command acts on one database.</summary>
     internal static bool AppliesTo(string verb) => Verbs.Contains(verb, StringComparer.Ordinal);
+
+    /// <summary>Rejects a name in a command that reads a data directory, whose files have only group IDs.</summary>
+    internal void ThrowIfNamed()
+    {
+        if (Name is not null)
+        {
+            throw Failure.Usage(
+                $"can't select database '{Name}' in a data directory, which identifies databases only by ID",
+                "graft help databases"
+            );
+        }
+    }
 
     /// <summary>Adds the selection to the options of a handshake.</summary>
     internal CallConnectionOptions Apply(CallConnectionOptions options) =>

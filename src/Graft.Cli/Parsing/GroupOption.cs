@@ -17,6 +17,8 @@ internal class GroupOption : Option<string?>
     /// <exception cref="FailureException">The value is not a group ID.</exception>
     internal virtual GroupId? Read(Invocation run) =>
         run.Typed.GetValue(this) is not { } text ? null
+        : Name == "--group" && run.DatabaseFlag is not null
+            ? throw Failure.Usage("--group can't be used with --database")
         : ulong.TryParse(
             text.AsSpan(text.StartsWith('g') ? 1 : 0),
             NumberStyles.None,

@@ -112,6 +112,9 @@ internal sealed class Invocation
     /// <summary>The value of <c>--database</c>, or null if the flag wasn't passed.</summary>
     internal string? DatabaseFlag => Typed.GetValue(_globals.Database);
 
+    /// <summary>The name from the flag, the variable or the context, even if the command ignores it.</summary>
+    internal string? SpecifiedDatabase => Text(_globals.Database, SettingCatalog.Database);
+
     internal MemberConnections Lines { get; private set; } = new();
 
     internal TimeSpan Timeout { get; }
@@ -191,7 +194,7 @@ internal sealed class Invocation
         With(GroupNames.IsAssigned(group) ? new DatabaseChoice(null, group) : DatabaseChoice.None);
 
     /// <summary>Returns a cluster-wide command for the database that the user has specified, if any.</summary>
-    internal Invocation ForSpecifiedDatabase() => ForDatabase(Text(_globals.Database, SettingCatalog.Database));
+    internal Invocation ForSpecifiedDatabase() => ForDatabase(SpecifiedDatabase);
 
     /// <summary>Creates the transport for calls to the nodes.</summary>
     internal INetwork CreateNetwork() =>

@@ -36,6 +36,8 @@ internal static class DashboardVerb
             },
             async (run, cancellation) =>
             {
+                await Connection.CheckDatabaseAsync(run, cancellation);
+
                 // The console logs in to the default database.
                 string query = run.Selection.CheckedName is { } database ? $"?db={database}" : "";
                 run = run.ForDatabase(null);

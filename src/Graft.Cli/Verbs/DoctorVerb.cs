@@ -64,10 +64,11 @@ internal static class DoctorVerb
             var checks = new Checks();
             if (directories.Length == 0 || run.Seeds.IsTyped)
             {
+                await Connection.CheckDatabaseAsync(run, cancellation);
                 bool servesSql = await ClusterChecks.AddAsync(checks, run, connection, oldest, cancellation);
                 if (servesSql && keyLimit is { } limit)
                 {
-                    await ForeignKeyChecks.AddAsync(checks, run, connection, limit, cancellation);
+                    await ForeignKeyChecks.AddSelectedAsync(checks, run, connection, limit, cancellation);
                 }
             }
 

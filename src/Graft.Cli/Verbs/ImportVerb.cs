@@ -302,7 +302,8 @@ internal static class ImportVerb
         if (!run.IsJson && keys.Problems.Any())
         {
             await run.Terminal.Error.WriteAsync(
-                $"warning: the file ran with foreign keys off; run graft doctor{run.Seeds.CommandSuffix} for advice\n"
+                "warning: the file ran with foreign keys off; "
+                    + $"run graft doctor{run.Selection.Suffix}{run.Seeds.CommandSuffix} for advice\n"
                     + string.Concat(keys.Problems.Select(static problem => $"  {problem}\n"))
             );
         }

@@ -66,7 +66,7 @@ internal static class LeaderVerb
                     cancellation
                 );
                 view = await connection.ListMembersAsync(cancellation);
-                await GroupLabels.ReportOmittedAsync(run, run.Seeds.Addresses[0], cancellation);
+                await GroupLabels.ReportOmittedAsync(run, null, cancellation);
             }
 
             MemberView? leader = view.Find(view.Leader);

@@ -82,20 +82,13 @@ internal static class LogSkip
         });
     }
 
-    private static async Task<GroupId> FindGroupAsync(Invocation run, GroupId? typed, CancellationToken cancellation)
-    {
-        if (typed is not null && run.DatabaseFlag is not null)
-        {
-            throw Failure.Usage("--group can't be used with --database");
-        }
-
-        return typed
-            ?? (
-                run.Database is { } name
-                    ? (await DatabaseCalls.FindAsync(run, name, null, cancellation)).Id
-                    : GraftNode.DefaultGroup
-            );
-    }
+    private static async Task<GroupId> FindGroupAsync(Invocation run, GroupId? typed, CancellationToken cancellation) =>
+        typed
+        ?? (
+            run.Database is { } name
+                ? (await DatabaseCalls.FindAsync(run, name, null, cancellation)).Id
+                : GraftNode.DefaultGroup
+        );
 
     private static async Task<LogIndex> SkipAsync(
         Invocation run,

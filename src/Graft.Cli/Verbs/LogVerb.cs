@@ -321,12 +321,13 @@ internal static class LogVerb
         return checks.ToString();
     }
 
-    private static RecoveredGroup GroupOf(Invocation run, LogVerdict verdict) =>
-        run.Database is not null
-            ? throw Failure.Usage("a database can't be selected by name in a data directory; omit the directory")
-            : verdict.Groups.FirstOrDefault(static group => group.Id == GraftNode.DefaultGroup)
-                ?? verdict.Groups.FirstOrDefault()
-                ?? throw new FailureException(
-                    new Failure(FailureCode.Refused, "the log is empty: the node has not joined a cluster yet")
-                );
+    private static RecoveredGroup GroupOf(Invocation run, LogVerdict verdict)
+    {
+        run.Selection.ThrowIfNamed();
+        return verdict.Groups.FirstOrDefault(static group => group.Id == GraftNode.DefaultGroup)
+            ?? verdict.Groups.FirstOrDefault()
+            ?? throw new FailureException(
+                new Failure(FailureCode.Refused, "the log is empty: the node has not joined a cluster yet")
+            );
+    }
 }

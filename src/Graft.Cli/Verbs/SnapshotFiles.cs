@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Graft.Consensus;
 using Graft.Storage;
 
 namespace Graft.Cli;
@@ -22,7 +23,9 @@ internal static class SnapshotFiles
             },
             async (run, _) =>
             {
-                SnapshotVerdict[] all = Read(run.Typed.GetValue(directory)!);
+                run.Selection.ThrowIfNamed();
+                SnapshotVerdict[] all = Read(run.Typed.GetValue(directory)!, static _ => true);
+                bool hasNamed = all.Any(static verdict => GroupNames.IsAssigned(GroupOf(verdict.File)));
                 await run.Terminal.Out.WriteAsync(
                     run.IsJson ? JsonText.OfKind("SnapshotList", json =>
                         {
@@ -38,8 +41,8 @@ internal static class SnapshotFiles
                         })
                     : all.Length == 0 ? "no snapshots yet; the log contains all entries\n"
                     : run.Shape.Of(
-                        [">index", ">term", ">size", "state"],
-                        all.Select(static verdict =>
+                        [">index", ">term", ">size", "state", .. hasNamed ? ["group"] : Array.Empty<string>()],
+                        all.Select(verdict =>
                             (IReadOnlyList<string>)
                                 [
                                     Words.Number(IndexOf(verdict)),
@@ -49,6 +52,7 @@ internal static class SnapshotFiles
                                         ? Words.Bytes(description.Snapshot.Bytes)
                                         : "?",
                                     StateOf(verdict),
+                                    .. hasNamed ? [GroupOf(verdict.File).ToString()] : Array.Empty<string>(),
                                 ]
                         )
                     )
@@ -68,15 +72,25 @@ internal static class SnapshotFiles
             Description = "The snapshot's index (default: the newest)",
             Arity = ArgumentArity.ZeroOrOne,
         };
+        var groupOption = new GroupOption("--group", "The snapshot's Raft group, such as the ID of a named database");
         return verbs.With(
             new GraftVerb("show", "Show the cluster ID, last log entry and members recorded in a snapshot")
             {
                 Arguments = { directory, index },
+                Options = { groupOption },
                 Examples = ["graft snapshot show graft-data/127.0.0.1-8080"],
             },
             async (run, _) =>
             {
-                SnapshotVerdict[] all = Read(run.Typed.GetValue(directory)!);
+                GroupId? group = groupOption.Read(run);
+                if (group is null)
+                {
+                    run.Selection.ThrowIfNamed();
+                }
+
+                SnapshotVerdict[] all = Read(run.Typed.GetValue(directory)!, each =>
+                    group is null ? !GroupNames.IsAssigned(each) : each == group
+                );
                 string? typed = run.Typed.GetValue(index)?.Replace(",", "", StringComparison.Ordinal);
                 SnapshotVerdict verdict = (
                     typed is null
@@ -110,14 +124,15 @@ internal static class SnapshotFiles
     private static Argument<string> DirectoryArgument() =>
         new("directory") { Description = "The node's data directory" };
 
-    // Sorting by path puts a group's snapshots in log order. A graft start node has only one group, but a graft run
-    // node has two.
-    private static SnapshotVerdict[] Read(string directory) => DataDirectory.Read(directory, disk =>
+    // Sorting by path puts a group's snapshots in log order.
+    private static SnapshotVerdict[] Read(string directory, Func<GroupId, bool> includes) =>
+        DataDirectory.Read(directory, disk =>
         {
             string folder = Path.Join(directory, Folder);
             return Directory.Exists(folder)
                 ? Directory
                     .EnumerateFiles(folder, "*.snap", SearchOption.AllDirectories)
+                    .Where(path => includes(GroupOf(path)))
                     .Order(StringComparer.Ordinal)
                     .Select(path =>
                         SnapshotTools.Verify(disk, Path.GetRelativePath(directory, path).Replace('\\', '/'))
@@ -125,6 +140,12 @@ internal static class SnapshotFiles
                     .ToArray()
                 : [];
         });
+
+    // A damaged snapshot has no description, so use the name of its directory.
+    private static GroupId GroupOf(string file) =>
+        SnapshotPaths.TryParseGroup(Path.GetFileName(Path.GetDirectoryName(file)) ?? "", out GroupId group)
+            ? group
+            : default;
 
     private static ulong IndexOf(SnapshotVerdict verdict) =>
         verdict.Description?.Snapshot.Last.Index.Value

@@ -88,6 +88,7 @@ internal static class StatusVerb
                 throw Failure.Usage("--wait requires --check, --can-restart or --can-stop, without --watch");
             }
 
+            await Connection.CheckDatabaseAsync(run, cancellation);
             await using var connection = new Connection(run);
             if (run.Typed.GetValue(Watch))
             {

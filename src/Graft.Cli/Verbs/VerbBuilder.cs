@@ -15,9 +15,10 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
                 {
                     return await run(invocation, cancellation);
                 }
-                catch (FailureException failed) when (invocation.DatabaseFlag is { } name && GroupNames.IsValid(name))
+                catch (FailureException failed)
+                    when (invocation.SpecifiedDatabase is { } name && GroupNames.IsValid(name))
                 {
-                    throw new FailureException(invocation.Selection.Apply(failed.Failure));
+                    throw new FailureException(invocation.Selection.Apply(ExplainLogin(invocation, failed.Failure)));
                 }
             }
         );
@@ -55,4 +56,15 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
 
     /// <summary>Returns the context names for completion, or none if a file can't be read.</summary>
     internal string[] ContextNames() => Globals.ContextNames(terminal);
+
+    // A node reports an account of another database as an invalid login.
+    private static Failure ExplainLogin(Invocation run, Failure failure) =>
+        failure.Code == FailureCode.Auth && !run.IsDatabaseSelected && !GroupNames.IsDefault(run.SpecifiedDatabase)
+            ? failure with
+            {
+                Facts = failure.Facts.Add(
+                    "this command covers the cluster, and needs an account of the default database"
+                ),
+            }
+            : failure;
 }
