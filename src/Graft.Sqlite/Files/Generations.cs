@@ -46,11 +46,12 @@ internal sealed class Generations
     /// <summary>Finds the current generation and deletes files left over from a crash.</summary>
     /// <param name="disk">A disk rooted at the database's directory. A missing directory is created.</param>
     /// <param name="directory">The same directory, as the path prefix for SQLite.</param>
+    /// <param name="onDiskFull">See <see cref="OnDiskFull"/>.</param>
     /// <exception cref="DiskException">The directory cannot be created, read or cleaned up.</exception>
-    internal Generations(IDisk disk, string directory)
+    internal Generations(IDisk disk, string directory, Func<bool>? onDiskFull = null)
     {
-        (_disk, _directory) = (disk, directory);
-        _disk.CreateDirectory(string.Empty);
+        (_disk, _directory, OnDiskFull) = (disk, directory, onDiskFull);
+        CreateDirectory();
         IReadOnlyList<string> names = _disk.ListFiles(string.Empty);
         foreach (string name in names)
         {
@@ -87,7 +88,7 @@ internal sealed class Generations
     /// Called when the disk has no space for an incoming state. Returns whether to retry. If null, the operation fails
     /// without waiting.
     /// </summary>
-    internal Func<bool>? OnDiskFull { get; init; }
+    internal Func<bool>? OnDiskFull { get; }
 
     /// <summary>The path of the current state, which may not exist yet.</summary>
     internal string Current => PathOf(NameOf(Volatile.Read(ref _current)));
@@ -187,6 +188,22 @@ internal sealed class Generations
     /// Creates the file for an incoming state. Waits on a full disk, like <see cref="WriteIncoming"/>.
     /// </summary>
     internal IDiskFile CreateIncoming() => Create(IncomingName);
+
+    private void CreateDirectory()
+    {
+        while (true)
+        {
+            try
+            {
+                _disk.CreateDirectory(string.Empty);
+                return;
+            }
+            catch (DiskException full) when (full.Error == DiskError.NoSpace && OnDiskFull?.Invoke() == true)
+            {
+                // A named database can be created while a follower's disk is full. Failing would halt that replica.
+            }
+        }
+    }
 
     private IDiskFile Create(string name)
     {

@@ -165,7 +165,7 @@ internal sealed class ReplicaServices
         }
 
         _temporary = new TemporaryBudget(Options.TemporaryBytesMax, _space, Budgets.TemporaryFiles);
-        var files = new Generations(Options.Disk ?? new FileDisk(directory), directory) { OnDiskFull = OnDiskFull };
+        var files = new Generations(Options.Disk ?? new FileDisk(directory), directory, OnDiskFull);
         if (Options.TracksRebuild)
         {
             files.TrackRebuild();
