@@ -44,6 +44,9 @@ internal sealed class DiskCluster : IDisposable
     /// <inheritdoc cref="DatabaseLifecycle.Seal"/>
     internal Func<HostedDatabase, CancellationToken, Task>? Seal { get; set; }
 
+    /// <summary>Overrides <see cref="NodeOptions.TrailingEntries"/>.</summary>
+    internal ulong? TrailingEntries { get; init; }
+
     /// <summary>How often each event has occurred.</summary>
     internal Dictionary<string, long> Counts { get; } = new(StringComparer.Ordinal);
 
@@ -156,19 +159,20 @@ internal sealed class DiskCluster : IDisposable
         var options = new NodeOptions
         {
             Listen = node.Address,
-            Found = node == Nodes[0],
+            Found = node == Nodes[0] && !node.WasWiped,
             ForceNew = true,
             SegmentBytes = 16 * Unit,
             SnapshotLogBytes = 64 * Unit,
             LogCacheBytes = 64 * Unit,
             CommandBytesMax = 2 * Unit,
-            Logger = new MarkLogger(static _ => { }, _trace is null ? null : line => Trace($"{node.Name} {line}")),
+            Logger = new MarkLogger(CountSnapshot, _trace is null ? null : line => Trace($"{node.Name} {line}")),
         };
-        if (node != Nodes[0])
+        foreach (DiskNode seed in Nodes.Take(node.WasWiped ? Nodes.Count : 1).Where(each => each != node))
         {
-            options.Join.Add(Nodes[0].Address);
+            options.Join.Add(seed.Address);
         }
 
+        options.TrailingEntries = TrailingEntries ?? options.TrailingEntries;
         var seams = new NodeSeams
         {
             Disk = node.Disk,
@@ -204,6 +208,14 @@ internal sealed class DiskCluster : IDisposable
         node.Database = host.All[0].Database;
         Exception? failure = await started.Failed;
         Loop.Fail($"invariant violated: no node stops by itself: {node.Name} {failure?.Message}", failure?.ToString());
+    }
+
+    private void CountSnapshot(string logEvent)
+    {
+        if (logEvent == nameof(NodeMark.SnapshotInstalled))
+        {
+            Record("snapshot installed", "");
+        }
     }
 
     private void OnTurnEnded(SimulatedProcess process)

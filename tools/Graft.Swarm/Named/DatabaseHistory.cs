@@ -19,4 +19,11 @@ internal sealed class DatabaseHistory(string name)
     internal bool IsClosed { get; set; }
 
     internal bool IsSealed { get; set; }
+
+    /// <summary>Forgets the acknowledgements, which a recovery from a minority may have undone.</summary>
+    internal void Forget()
+    {
+        Writes.Clear();
+        (IsDropped, IsClosed) = (false, false);
+    }
 }

@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Sqlite;
+using Graft.Storage;
 
 namespace Graft.Swarm;
 
@@ -9,14 +10,15 @@ namespace Graft.Swarm;
 /// </summary>
 internal sealed class NamedWorkload(DiskCluster cluster)
 {
-    private const int Operations = 12;
+    private const int Operations = 16;
     private const string Schema = "CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY)";
 
-    private static readonly TimeSpan Bound = TimeSpan.FromSeconds(90);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SeededRandom _random = cluster.Random.Fork();
     private readonly SortedDictionary<GroupId, DatabaseHistory> _histories = [];
+    private readonly NamedOperator _operator = new(cluster);
+    private readonly DiskFaults _faults = new(cluster);
     private long _writes;
     private bool _isHealed;
 
@@ -26,21 +28,19 @@ internal sealed class NamedWorkload(DiskCluster cluster)
         foreach (DiskNode node in cluster.Nodes)
         {
             cluster.Start(node);
-            await RequireAsync("a node joins", node, static _ => Task.CompletedTask);
+            await _operator.RequireAsync("a node joins", node, static _ => Task.CompletedTask);
         }
 
-        var faults = new DiskFaults(cluster);
-        (Task restart, Task isolation) = (Task.CompletedTask, Task.CompletedTask);
+        (Task fault, Task isolation) = (Task.CompletedTask, Task.CompletedTask);
         List<Task> calls = [];
         for (int i = 0; i < Operations; i++)
         {
-            DiskNode node = cluster.DrawNode();
-            calls.Add(CallAsync(node, AdministerAsync));
-            await cluster.DelayAsync(_random.Next(0, 80));
+            (DiskNode node, string name) = (cluster.DrawNode(), DrawName());
             DiskNode victim = _random.Chance(600) ? node : cluster.DrawNode();
-            restart =
-                restart.IsCompleted && _random.Chance(300) ? faults.RestartAsync(victim, _random.Chance(500)) : restart;
-            isolation = isolation.IsCompleted && _random.Chance(120) ? faults.IsolateAsync(victim) : isolation;
+            calls.Add(CallAsync(node, host => AdministerAsync(host, name)));
+            fault = fault.IsCompletedSuccessfully ? InjectAsync(victim, name) : fault;
+            await cluster.DelayAsync(_random.Next(0, 80));
+            isolation = isolation.IsCompleted && _random.Chance(120) ? _faults.IsolateAsync(victim) : isolation;
             for (int left = _random.Next(0, 8); left > 0; left--)
             {
                 calls.Add(CallAsync(cluster.DrawNode(), UseAsync));
@@ -48,21 +48,25 @@ internal sealed class NamedWorkload(DiskCluster cluster)
             }
         }
 
-        foreach (Task call in calls.Append(restart).Append(isolation))
+        foreach (Task call in calls.Append(fault).Append(isolation))
         {
             await call;
         }
 
         _isHealed = true;
-        foreach (DiskNode node in cluster.Nodes)
+        await _operator.RequireRedundancyAsync();
+        await VerifyAllAsync();
+        if (_random.Chance(300))
         {
-            await RequireAsync("creations and drops finish without an operator", node, VerifyAsync);
+            await DropOnFullDisksAsync();
         }
     }
 
     private static SqlRequest Request(string sql) => new([new SqlStatement(sql)]);
 
     private static SqlQuery Query(string sql) => new([new SqlStatement(sql)]);
+
+    private string DrawName() => _random.Chance(700) ? "a" : "b";
 
     private DatabaseHistory HistoryOf(GroupId id, string name) =>
         _histories.GetValueOrDefault(id) ?? (_histories[id] = new DatabaseHistory(name));
@@ -89,32 +93,108 @@ internal sealed class NamedWorkload(DiskCluster cluster)
         return failure;
     }
 
-    private async Task RequireAsync(string invariant, DiskNode node, Func<DatabaseHost, Task> call)
-    {
-        TimeSpan deadline = cluster.Loop.Elapsed + Bound;
-        Exception? failure;
-        while (
-            (failure = await cluster.CallAsync(node, _ => call(node.Host!))) is not null
-            && cluster.Loop.Elapsed < deadline
-        )
+    private Task InjectAsync(DiskNode node, string name) =>
+        _random.Next(0, 29) switch
         {
-            await cluster.DelayAsync(500);
-        }
+            < 10 => CrashAsync(node, name),
+            < 12 => FillAsync(node),
+            < 14 => _operator.ReplaceAsync(node),
+            < 16 => _operator.RecoverAsync(node, () => WaitForStepsAsync(node, name, 2000), OnRecovery),
+            _ => Task.CompletedTask,
+        };
 
-        if (failure is not null)
+    private async Task CrashAsync(DiskNode node, string name)
+    {
+        await WaitForStepsAsync(node, name, 400);
+        List<DiskNode> victims = _random.Chance(150) ? cluster.Nodes : [node];
+        foreach (Task restart in victims.ConvertAll(each => _faults.RestartAsync(each, _random.Chance(500))))
         {
-            cluster.Loop.Fail($"invariant violated: {invariant}: {node.Name} {failure.Message}", null);
+            await restart;
         }
     }
 
-    private async Task AdministerAsync(DatabaseHost host)
+    // Completes just after a node has seen a random number of the steps of a creation or a drop.
+    private async Task WaitForStepsAsync(DiskNode node, string name, int millisecondsMax)
     {
-        string name = _random.Chance(700) ? "a" : "b";
-        if (_random.Chance(200))
+        GroupId? id = null;
+        string step = FindStep();
+        for (int left = _random.Next(1, 3), waited = 0; left > 0 && waited < millisecondsMax; waited++)
         {
-            await host.Node.Group().TakeSnapshotAsync();
+            await cluster.DelayAsync(1);
+            string next = FindStep();
+            (left, step) = (next == step ? left : left - 1, next);
         }
 
+        await cluster.DelayAsync(_random.Chance(500) ? 0 : _random.Next(1, 10));
+        cluster.Record($"crash when {FindStep()}", name);
+
+        string FindStep() =>
+            node.Database is null || (id ??= node.Host!.Node.NamedGroups.Find(name)?.Id) is not { } group ? "unknown"
+            : node.Host!.Node.NamedGroups.IsDeleted(group) ? "deleted"
+            : _histories.GetValueOrDefault(group) is { IsSealed: true } ? "sealed"
+            : node.Host.FindMachine(group) switch
+            {
+                { State.IsRetired: true } => "retired",
+                { State: not null } => "open",
+                { IsPastAgreement: true } => "agreed",
+                _ => "registered",
+            };
+    }
+
+    private async Task FillAsync(DiskNode node)
+    {
+        cluster.Record("filled", node.Name);
+        node.ForeignBytes = node.Measure().FreeBytes;
+        await cluster.DelayAsync(_random.Next(0, 3000));
+        node.ForeignBytes = 0;
+    }
+
+    private void OnRecovery(RecoveryPlan plan, bool hasMajority)
+    {
+        foreach ((GroupId id, DatabaseHistory history) in _histories)
+        {
+            if (!hasMajority)
+            {
+                history.Forget();
+            }
+
+            if (plan.LostGroups.Contains(id) || !plan.Names.IsUsed(id))
+            {
+                Check(!history.Writes.ContainsValue(true), "a majority has every database that was written to", id);
+                (history.MayBeDropped, history.MayBeForced) = (true, true);
+            }
+        }
+
+        foreach (GroupId id in plan.UnregisteredGroups)
+        {
+            HistoryOf(id, "").MayBeDropped = HistoryOf(id, "").MayBeForced = true;
+        }
+    }
+
+    private async Task DropOnFullDisksAsync()
+    {
+        cluster.Nodes.ForEach(static node => node.ForeignBytes = node.Measure().FreeBytes - (32 * DiskPlan.Unit));
+        await cluster.DelayAsync(3000);
+        foreach (NamedGroup named in cluster.Leader.Host!.Node.NamedGroups.List())
+        {
+            HistoryOf(named.Id, named.Name).MayBeDropped = true;
+            await _operator.DropAsync("a drop works on full disks", cluster.DrawNode(), named.Id, force: false);
+            cluster.Record("dropped on full disks", $"{named.Id}");
+        }
+
+        await VerifyAllAsync();
+    }
+
+    private async Task VerifyAllAsync()
+    {
+        foreach (DiskNode node in cluster.Nodes)
+        {
+            await _operator.RequireAsync("creations and drops finish without an operator", node, VerifyAsync);
+        }
+    }
+
+    private async Task AdministerAsync(DatabaseHost host, string name)
+    {
         if (host.Find(name) is not { Id: var id } || _random.Chance(250))
         {
             DatabaseInfo created = await host.Lifecycle.CreateAsync(
@@ -147,10 +227,28 @@ internal sealed class NamedWorkload(DiskCluster cluster)
         history.IsClosed |= !history.MayBeForced;
     }
 
+    // A node that has missed entries must then catch up from a snapshot.
+    private async Task CompactAsync(GraftGroup group)
+    {
+        try
+        {
+            await group.TakeSnapshotAsync();
+        }
+        catch (SnapshotException full) when (full.InnerException is DiskException { Error: DiskError.NoSpace })
+        {
+            cluster.Record("failed", full.Message);
+        }
+    }
+
     // Like a client with an open connection, this doesn't check whether the database is still open.
     private async Task UseAsync(DatabaseHost host)
     {
-        if (host.Find(_random.Chance(700) ? "a" : "b") is not { Machine.State: not null } hosted)
+        if (_random.Chance(200))
+        {
+            await CompactAsync(host.All[_random.Next(0, host.All.Count - 1)].Group);
+        }
+
+        if (host.Find(DrawName()) is not { Machine.State: not null } hosted)
         {
             return;
         }
@@ -200,10 +298,13 @@ internal sealed class NamedWorkload(DiskCluster cluster)
     {
         IReadOnlyList<DatabaseInfo> all = await host.Lifecycle.ListAsync(CallTimeout, CancellationToken.None);
         GroupId[] ids = [.. all.Skip(1).Select(static each => each.Id)];
+
+        // A recovery can lose the creation of a group that has no entries yet. Its empty files get no tombstone.
+        GroupId[] empty = [.. host.ListStored().Where(id => !host.Node.Runtime.Registry.IsUsed(id))];
         if (
             all.Any(static each => each.Phase != DatabasePhase.Open)
-            || !host.ListStored().Order().SequenceEqual(ids)
-            || host.Machines.Count != all.Count
+            || !host.ListStored().Except(empty).Order().SequenceEqual(ids)
+            || host.Machines.Count != all.Count + empty.Count(id => host.FindMachine(id) is not null)
         )
         {
             throw new DatabaseException(
