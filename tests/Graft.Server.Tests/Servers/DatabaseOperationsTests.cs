@@ -51,6 +51,45 @@ public sealed class DatabaseOperationsTests
     }
 
     [Fact]
+    public async Task Health_reports_a_drop_that_takes_over_a_minute_and_a_low_limit_on_open_files()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync();
+        await CreateAsync(server, "shop");
+        (GraftNode node, DatabaseHost host, var clock) = (
+            server.Server.Node,
+            server.Server.Databases!,
+            new StillClock()
+        );
+        ClusterFacts facts = (await node.Health.SampleAsync()).Health.Facts;
+        var view = new ClusterView(node, server.Server.Address, new ServerOptions(), new Timeline(clock))
+        {
+            Databases = host,
+        };
+        var health = new NamedDatabaseHealth(view, clock);
+        host.Lifecycle.Seal = static (_, _) => throw new IOException("The bucket is down.");
+        await Assert.ThrowsAsync<DatabaseException>(() =>
+            host.Lifecycle.DropAsync("shop", force: false, HangLimit.Duration, Token)
+        );
+        Assert.Null(Find(DatabaseRules.Unfinished));
+
+        clock.Advance(TimeSpan.FromSeconds(61));
+
+        Assert.StartsWith("database shop: ", Find(DatabaseRules.Unfinished)?.Reason, StringComparison.Ordinal);
+        Assert.Contains("16,400", Find(DatabaseRules.OpenFiles)?.Remedy, StringComparison.Ordinal);
+
+        Condition? Find(ConditionKind kind)
+        {
+            NodeVitals vitals = DatabaseRules.FilesNeeded.Set(
+                health.AddTo(new NodeVitals()),
+                OpenFiles.FindNeededLimit(databases: 200, limit: 1024)
+            );
+            return HealthReport
+                .Evaluate(facts with { Members = [facts.Members[0] with { Vitals = vitals }] })
+                .Conditions.FirstOrDefault(each => each.Kind == kind);
+        }
+    }
+
+    [Fact]
     public async Task A_backup_counts_only_for_its_own_database()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
