@@ -1,4 +1,5 @@
 using System.Buffers;
+using Graft.Consensus;
 
 namespace Graft.Network;
 
@@ -22,9 +23,12 @@ internal sealed class CallServer
     private readonly ByteBudget _shared;
     private readonly string _owner;
     private readonly ByteBudget? _own;
+
+    // A node forwards the calls of all databases over one connection, so its limits apply to each named group.
+    private readonly GroupBudgets? _named;
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, ServedCall> _calls = [];
-    private readonly Queue<(ulong Id, CallReply Reply, int Held)> _responses = [];
+    private readonly Queue<(ulong Id, CallReply Reply, GroupId Group, int Held)> _responses = [];
     private readonly DeadlineTimer _deadlines;
     private bool _isEnded;
 
@@ -36,6 +40,9 @@ internal sealed class CallServer
         _shared = hello.Node is null ? endpoint.Calls : endpoint.NodeCalls;
         _owner = SharedCallLimits.OwnerOf(hello);
         _own = hello.Node is null ? endpoint.Shares.Enter(_owner) : null;
+        _named = hello.Node is null
+            ? null
+            : new(_options.CallsPerConnectionMax, _options.CallBytesPerConnectionMax, endpoint.Shares.NamedGroups);
         _deadlines = new DeadlineTimer(endpoint.Time, ExpireCalls);
     }
 
@@ -107,20 +114,14 @@ internal sealed class CallServer
     private string? Begin(ulong id, in ReadOnlySequence<byte> body)
     {
         if (
-            !CallCodec.TryReadRequest(
-                body,
-                out ushort method,
-                out Consensus.GroupId group,
-                out byte hops,
-                out TimeSpan remaining
-            )
+            !CallCodec.TryReadRequest(body, out ushort method, out GroupId group, out byte hops, out TimeSpan remaining)
         )
         {
             return "The caller sent a malformed request.";
         }
 
         int size = (int)body.Length;
-        if (!TryEnter(size))
+        if (!TryEnter(group, size))
         {
             return Reject(id, "A request was rejected because too many requests are in flight.");
         }
@@ -147,7 +148,7 @@ internal sealed class CallServer
         {
             call.Cancellation.Dispose();
             block.Release();
-            Leave(size);
+            Leave(group, size);
             return $"The caller reused request ID {id} while the first request with that ID was still in flight.";
         }
 
@@ -206,9 +207,9 @@ internal sealed class CallServer
         call.Cancellation.Dispose();
         int held = block.Length;
         block.Release();
-        if (!isWanted || TryRespond(call.Id, reply, held))
+        if (!isWanted || TryRespond(call.Id, reply, request.Group, held))
         {
-            Leave(held);
+            Leave(request.Group, held);
         }
     }
 
@@ -226,7 +227,7 @@ internal sealed class CallServer
                     return "The caller keeps sending requests without reading the responses.";
                 }
 
-                _responses.Enqueue((id, Overloaded, Nothing));
+                _responses.Enqueue((id, Overloaded, default, Nothing));
             }
         }
 
@@ -235,7 +236,7 @@ internal sealed class CallServer
 
     // Returns whether the request's reservation can be released now. That is the case if the response was sent, was
     // discarded, or was queued under a separate reservation.
-    private bool TryRespond(ulong id, CallReply reply, int held)
+    private bool TryRespond(ulong id, CallReply reply, GroupId group, int held)
     {
         lock (_gate)
         {
@@ -247,15 +248,15 @@ internal sealed class CallServer
             // Queue the response, because the caller may merely be on a slow link. The idle timeout disconnects a
             // caller that does not read at all. Until then, queued responses count against the same budgets as
             // requests.
-            if (!reply.Body.IsEmpty && CanEverBeSent(reply) && TryEnter(reply.Body.Length))
+            if (!reply.Body.IsEmpty && CanEverBeSent(reply) && TryEnter(group, reply.Body.Length))
             {
-                _responses.Enqueue((id, reply, reply.Body.Length));
+                _responses.Enqueue((id, reply, group, reply.Body.Length));
                 return true;
             }
 
             // The response can't be queued, so send a reply without a body instead. Try to send right away: that small
             // reply may fit now, and there may be no write in progress whose completion would send it later.
-            _responses.Enqueue((id, reply.Body.IsEmpty ? reply : ErrorReplyFor(reply), held));
+            _responses.Enqueue((id, reply.Body.IsEmpty ? reply : ErrorReplyFor(reply), group, held));
             SendWaiting();
         }
 
@@ -284,12 +285,12 @@ internal sealed class CallServer
         lock (_gate)
         {
             while (
-                _responses.TryPeek(out (ulong Id, CallReply Reply, int Held) response)
+                _responses.TryPeek(out (ulong Id, CallReply Reply, GroupId Group, int Held) response)
                 && TrySend(response.Id, response.Reply)
             )
             {
                 _responses.Dequeue();
-                Leave(response.Held);
+                Leave(response.Group, response.Held);
             }
         }
     }
@@ -329,9 +330,9 @@ internal sealed class CallServer
         {
             _isEnded = true;
             calls = [.. _calls.Values.OrderBy(static call => call.Id)];
-            foreach ((ulong _, CallReply _, int held) in _responses)
+            foreach ((ulong _, CallReply _, GroupId group, int held) in _responses)
             {
-                Leave(held);
+                Leave(group, held);
             }
 
             _responses.Clear();
@@ -369,9 +370,9 @@ internal sealed class CallServer
         catch (ObjectDisposedException) { }
     }
 
-    private bool TryEnter(int bytes)
+    private bool TryEnter(GroupId group, int bytes)
     {
-        if (!_budget.TryEnter(bytes))
+        if (!(FindBudgets(group)?.TryEnter(group, bytes) ?? _budget.TryEnter(bytes)))
         {
             return false;
         }
@@ -386,17 +387,31 @@ internal sealed class CallServer
             _own?.Leave(bytes);
         }
 
-        _budget.Leave(bytes);
+        LeaveConnection(group, bytes);
         return false;
     }
 
-    private void Leave(int bytes)
+    private void Leave(GroupId group, int bytes)
     {
         if (bytes != Nothing)
         {
-            _budget.Leave(bytes);
+            LeaveConnection(group, bytes);
             _own?.Leave(bytes);
             _shared.Leave(bytes);
         }
     }
+
+    private void LeaveConnection(GroupId group, int bytes)
+    {
+        if (FindBudgets(group) is { } named)
+        {
+            named.Leave(group, bytes);
+        }
+        else
+        {
+            _budget.Leave(bytes);
+        }
+    }
+
+    private GroupBudgets? FindBudgets(GroupId group) => GroupNames.IsAssigned(group) ? _named : null;
 }

@@ -4,12 +4,22 @@ namespace Graft.Network;
 /// Limits each client, across all of that client's connections, to three quarters of the in-flight request budget that
 /// all clients share.
 /// </summary>
-/// <param name="callsMax">The limit on in-flight requests of all clients.</param>
-/// <param name="bytesMax">The limit on in-flight request bytes of all clients.</param>
-internal sealed class SharedCallLimits(int callsMax, long bytesMax)
+internal sealed class SharedCallLimits
 {
+    private readonly (int Calls, long Bytes) _share;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, (ByteBudget Budget, int Connections)> _shares = new(StringComparer.Ordinal);
+
+    /// <param name="callsMax">The limit on in-flight requests of all clients.</param>
+    /// <param name="bytesMax">The limit on in-flight request bytes of all clients.</param>
+    internal SharedCallLimits(int callsMax, long bytesMax)
+    {
+        _share = (callsMax - (callsMax / 4), bytesMax - (bytesMax / 4));
+        NamedGroups = new GroupBudgets(_share.Calls, _share.Bytes);
+    }
+
+    /// <summary>Limits each named group to the same part of the budget for nodes' requests.</summary>
+    internal GroupBudgets NamedGroups { get; }
 
     /// <summary>
     /// Returns the key that identifies a connection's client: the login if authenticated, otherwise the remote address.
@@ -18,7 +28,9 @@ internal sealed class SharedCallLimits(int callsMax, long bytesMax)
     {
         if (hello is { Login: { } login, ProvedBy: not null })
         {
-            return $"{(int)login.Kind} {login.Name}";
+            // Each named database has its own users.
+            ulong database = hello.Group is { } group && GroupNames.IsAssigned(group) ? group.Value : 0;
+            return $"{database} {(int)login.Kind} {login.Name}";
         }
 
         int port = hello.RemoteName.LastIndexOf(':');
@@ -34,7 +46,7 @@ internal sealed class SharedCallLimits(int callsMax, long bytesMax)
         {
             (ByteBudget budget, int connections) = _shares.TryGetValue(owner, out (ByteBudget, int) share)
                 ? share
-                : (new ByteBudget(callsMax - (callsMax / 4), bytesMax - (bytesMax / 4)), 0);
+                : (new ByteBudget(_share.Calls, _share.Bytes), 0);
             _shares[owner] = (budget, connections + 1);
             return budget;
         }
