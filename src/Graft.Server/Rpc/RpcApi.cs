@@ -37,7 +37,7 @@ internal sealed class RpcApi(
             RouteOf(Health.Descriptor, "Check", RequiredPermission.Nothing, HealthCheckRequest.Parser, CheckAsync),
         ];
 
-    private static ServiceDescriptor Group => V1.Group.Descriptor;
+    internal static ServiceDescriptor Group => V1.Group.Descriptor;
 
     /// <summary>Returns whether a path may be that of a gRPC method, without initializing any generated code.</summary>
     internal static bool IsAt(string path) =>

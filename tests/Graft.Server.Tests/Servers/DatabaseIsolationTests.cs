@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.WebSockets;
 using System.Reflection;
 using System.Text;
@@ -11,12 +10,12 @@ using Tenant = Graft.Server.Tests.TenantServer.Tenant;
 
 namespace Graft.Server.Tests;
 
-/// <summary>Tests that nothing of one database is valid in another, on every route and native call.</summary>
+/// <summary>Tests that no login of one database is valid in another, on every route and native call.</summary>
+/// <remarks><see cref="ForeignWorkTests"/> covers sessions and transactions.</remarks>
 [Trait("Tier", "All")]
 public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<TenantServer>
 {
     private const string Select = "/db/query?q=SELECT+a+FROM+t";
-    private const string Insert = """["INSERT INTO t VALUES('foreign')"]""";
 
     private static readonly byte[] Read = new ReadCall(
         ReadConsistency.Local,
@@ -34,12 +33,6 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
         };
 
     private static CancellationToken Over => TestContext.Current.CancellationToken;
-
-    private IEnumerable<(string Method, Route Route)> Protected =>
-        from route in server.Server.Routes.Concat(server.Server.Calls)
-        where route.Needs != RequiredPermission.Nothing || route.Authenticates
-        from method in route.Methods.Split(", ")
-        select (method, route);
 
     [Theory]
     [MemberData(nameof(Pairs))]
@@ -61,7 +54,7 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
                 owner == "dropped" ? "^401" : $"row of {owner}",
                 await client.AskAsync(HttpMethod.Get, $"/dev/{owner}{Select}", headers: login)
             );
-            foreach ((string method, Route route) in Protected)
+            foreach ((string method, Route route) in server.Protected)
             {
                 string response = await client.AskAsync(
                     new HttpMethod(method),
@@ -74,54 +67,6 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
 
         using ClientWebSocket socket = await OpenSocketAsync(target, other.Token);
         Assert.Matches("hello_error", await ReceiveAsync(socket));
-    }
-
-    [Theory]
-    [MemberData(nameof(Pairs))]
-    public async Task A_user_of_the_same_name_cannot_continue_foreign_work(string owner, string target)
-    {
-        (Tenant other, Tenant own) = (server.Tenants[owner], server.Tenants[target]);
-        (string post, string tx) = ($"POST /dev/{target}", $"tx={other.Transaction}");
-        (string, string) key = ("Idempotency-Key", $"{other.Session}/1");
-
-        foreach (string path in (string[])["/db/execute", "/db/query", "/db/request", "/api/v1/transactions/commit"])
-        {
-            Assert.Matches("^410", await server.AskAsync($"{post}{path}?{tx}", own.Token, Insert));
-        }
-
-        foreach (string baton in other.Batons)
-        {
-            Assert.Matches(
-                "^410",
-                await server.AskAsync($"{post}/v2/pipeline", own.Token, TenantServer.Pipeline("DELETE FROM t", baton))
-            );
-        }
-
-        Assert.Matches("^409", await server.AskAsync($"{post}/db/execute", own.Token, Insert, key));
-        Assert.Matches(
-            "^409",
-            await server.AskAsync($"{post}/v2/pipeline", own.Token, TenantServer.Pipeline("DELETE FROM t"), key)
-        );
-        Assert.Matches(
-            "^409",
-            await server.AskAsync($"GET /dev/{target}/api/v1/outcome?session={other.Session}&sequence=1", own.Token)
-        );
-
-        await using CallConnection connection = await server.ConnectAsync(Credential.OfToken(own.Token), target);
-        var session = new WriteOptions
-        {
-            Session = ulong.Parse(other.Session, CultureInfo.InvariantCulture),
-            Sequence = 1,
-        };
-        Assert.Equal(
-            RejectReason.SessionExpired,
-            await CallAsync(connection, CallMethod.Write, own.Id, WriteOf("DELETE FROM t", session))
-        );
-        Assert.Contains(
-            $"[[\"row of {target}\"]]",
-            await server.AskAsync($"GET /dev/{target}{Select}", own.Token),
-            StringComparison.Ordinal
-        );
     }
 
     [Theory]
@@ -150,21 +95,24 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
         )
         {
             byte[] body = method.Name == nameof(CallMethod.Read) ? Read : WriteOf("DELETE FROM t");
-            if (await CallAsync(connection, (ushort)method.GetValue(null)!, group, body) != RejectReason.Unauthorized)
+            if (
+                await TenantServer.CallAsync(connection, (ushort)method.GetValue(null)!, group, body)
+                != RejectReason.Unauthorized
+            )
             {
                 permitted.Add(method.Name);
             }
         }
 
         Assert.Equal(owner == "blog" ? "" : "Describe Ready ListMembers", string.Join(' ', permitted));
-        Assert.Null(await CallAsync(connection, CallMethod.Read, other.Id, Read));
+        Assert.Null(await TenantServer.CallAsync(connection, CallMethod.Read, other.Id, Read));
     }
 
     [Fact]
     public async Task A_tenant_cannot_administer_and_learns_nothing_about_other_databases()
     {
         string others = $"blog|row of default|{server.Tenants["blog"].Id.Value}|{server.Tenants["blog"].Id}";
-        foreach ((string method, Route route) in Protected)
+        foreach ((string method, Route route) in server.Protected)
         {
             bool isRefused = route.IsClusterWide || route.NeedsOf(method) == RequiredPermission.Administrator;
             if (isRefused || method == "GET")
@@ -183,6 +131,44 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
                 """{"name":"app","permissions":["admin"]}"""
             )
         );
+    }
+
+    [Fact]
+    public async Task An_account_of_default_monitors_other_databases_but_sees_none_of_their_contents()
+    {
+        Tenant blog = server.Tenants["blog"];
+        await server.ReadAsync("POST /dev/blog/api/v1/users", server.Root, """{"name":"hidden_user"}""");
+        await server.ReadAsync("POST /dev/blog/db/execute", blog.Token, """["CREATE TABLE hidden_table(a)"]""");
+        await using ForeignWork work = await ForeignWork.BeginAsync(server, "blog", blog.Token);
+
+        foreach (
+            Route route in server.Server.Routes.Where(static each =>
+                each is { Get: not null, Path: not "/api/v1/events" }
+            )
+        )
+        {
+            string response = await server.AskAsync($"GET {route.Path}", server.Tenants["default"].Token);
+
+            Assert.DoesNotMatch($"hidden_(user|table)|row of blog|{work.Activity}", response);
+            Assert.True(route.Path != "/metrics" || response.Contains("\"blog\"", StringComparison.Ordinal));
+        }
+    }
+
+    [Fact]
+    public async Task Every_route_of_the_default_database_also_serves_a_named_one()
+    {
+        foreach ((string method, Route route) in server.Protected.Where(static each => !each.Route.IsClusterWide))
+        {
+            string body = SampleBodies.For(route.Path, "SELECT a FROM t");
+
+            string first = await server.AskAsync($"{method} {route.Path}", server.Root, body);
+            string named = await server.AskAsync($"{method} {route.Path}?database=shop", server.Root, body);
+
+            Assert.True(first[..2] == named[..2], $"{method} {route.Path}: {first}, but {named}");
+            Assert.DoesNotMatch("row of default|endpoint not found", named);
+        }
+
+        await server.Cluster.Log.ExpectAsync(1501, @"\(GET /dump in database shop\); user: 'default:root'");
     }
 
     [Fact]
@@ -216,17 +202,20 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
         );
         Assert.Matches("^404", await server.AskAsync($"GET /dev/missing{Select}", token));
         Assert.Equal(HelloRefusal.NoSuchGroup, await RefusalAsync(Credential.OfToken(token), "missing"));
-        Assert.Null(await CallAsync(selected, CallMethod.Read, server.Shop.Id, Read));
-        Assert.Null(await CallAsync(plain, CallMethod.Read, server.Shop.Id, Read));
+        Assert.Null(await TenantServer.CallAsync(selected, CallMethod.Read, server.Shop.Id, Read));
+        Assert.Null(await TenantServer.CallAsync(plain, CallMethod.Read, server.Shop.Id, Read));
         Assert.Equal(
             RejectReason.Unauthorized,
-            await CallAsync(selected, CallMethod.Read, GraftNode.DefaultGroup, Read)
+            await TenantServer.CallAsync(selected, CallMethod.Read, GraftNode.DefaultGroup, Read)
         );
 
         await server.Cluster.SetAsync("ada", "read", "write");
 
         Assert.Matches("^401", await server.AskAsync($"GET /dev/shop{Select}", token));
-        Assert.Equal(RejectReason.Unauthorized, await CallAsync(plain, CallMethod.Read, server.Shop.Id, Read));
+        Assert.Equal(
+            RejectReason.Unauthorized,
+            await TenantServer.CallAsync(plain, CallMethod.Read, server.Shop.Id, Read)
+        );
     }
 
     [Fact]
@@ -301,32 +290,6 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
     }
 
     [Fact]
-    public async Task A_native_call_finds_a_transaction_only_in_its_database()
-    {
-        string name = (string)
-            (await server.ReadAsync("POST /dev/shop/api/v1/transactions", server.Shop.Token))["transaction"]!;
-        ulong id = Convert.ToUInt64(name.Split('-')[1], 16);
-        byte[] end = new ReadCall(
-            ReadConsistency.Local,
-            new RemoteCall(RemoteCallKind.End, server.Server.Node.Id.Value, id, 1, default).Encode()
-        ).Encode();
-
-        foreach (string database in (string[])["default", "blog", "shop"])
-        {
-            Tenant tenant = server.Tenants[database];
-            await using CallConnection connection = await server.ConnectAsync(
-                Credential.OfToken(tenant.Token),
-                database
-            );
-            Assert.Null(await CallAsync(connection, CallMethod.Read, tenant.Id, end));
-            Assert.Matches(
-                database == "shop" ? "^4" : "row of shop",
-                await server.AskAsync($"GET /dev/shop{Select}&tx={name}", server.Shop.Token)
-            );
-        }
-    }
-
-    [Fact]
     public async Task A_tenants_health_report_names_no_other_database()
     {
         JsonNode expiring = await server.ReadAsync(
@@ -384,22 +347,8 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
         Assert.Matches("^401", await open.Client.GetAsync($"/dev/shop{Select}"));
     }
 
-    private static byte[] WriteOf(string sql, WriteOptions options = default) =>
-        new WriteCall(WriteForm.Command, options, SqlWire.Encode(new SqlRequest([new SqlStatement(sql)]))).Encode();
-
-    // Returns null on success.
-    private static async Task<RejectReason?> CallAsync(
-        CallConnection connection,
-        ushort method,
-        GroupId group,
-        byte[] body
-    )
-    {
-        CallReply reply = await connection.CallAsync(method, group, body, HangLimit.Duration, Over);
-        return reply.Status == ReplyStatus.Done ? null
-            : FailureReply.TryRead(reply.Body.Span, out FailureReply failure) ? failure.Reason
-            : RejectReason.None;
-    }
+    private static byte[] WriteOf(string sql) =>
+        new WriteCall(WriteForm.Command, default, SqlWire.Encode(new SqlRequest([new SqlStatement(sql)]))).Encode();
 
     private static async Task<string> ReceiveAsync(ClientWebSocket socket)
     {

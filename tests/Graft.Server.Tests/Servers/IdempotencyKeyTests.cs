@@ -313,10 +313,6 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
         }
     }
 
-    // A length-delimited protobuf field.
-    private static string Field(int number, string content) =>
-        $"{(char)((number << 3) | 2)}{(char)Encoding.UTF8.GetByteCount(content)}{content}";
-
     private static ValueTask<WriteAttempt> CallAsync(CallConnection connection, WriteForm form, ulong session)
     {
         byte[] lifetime = form == WriteForm.OpenSession ? BitConverter.GetBytes(TimeSpan.TicksPerHour) : [];
@@ -359,17 +355,10 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
 
         string body = route.Path switch
         {
-            "/db/execute" or "/db/request" => Insert,
             "/api/v1/settings" => """{"drop_table_cascade":true}""",
             "/api/v1/users" => """{"name":"eve"}""",
             "/api/v1/tokens" => """{"user":"ada"}""",
-            "/" => $$"""{"statements":{{Insert}}}""",
-            "/v1/execute" => Step,
-            "/v1/batch" or "/v3/cursor" => Batch,
-            "/v2/pipeline" or "/v3/pipeline" => Pipeline,
-            "/v3-protobuf/pipeline" => Field(2, Field(2, Field(1, Field(1, Sql)))),
-            "/v3-protobuf/cursor" => Field(2, Field(1, Field(2, Field(1, Sql)))),
-            _ => "",
+            _ => SampleBodies.For(route.Path, Sql),
         };
         return await AskAsync(request, body, key);
     }

@@ -54,7 +54,7 @@ public sealed class SecuredServer : IAsyncLifetime
         Directory.Delete(_directory, recursive: true);
     }
 
-    internal async Task<SqliteServer> AddServerAsync()
+    internal async Task<SqliteServer> AddServerAsync(MemberKind kind = MemberKind.Voter)
     {
         Time?.SetSlow(false);
         SqliteServer server = await SqliteServer.StartAsync(_servers.FirstOrDefault(), time: Time, configure: options =>
@@ -63,7 +63,7 @@ public sealed class SecuredServer : IAsyncLifetime
             TestServer.BeCalm(options);
 
             // Make nodes that join after a snapshot receive the snapshot instead of the whole log.
-            options.ConfigureNode += static node => node.TrailingEntries = 1;
+            options.ConfigureNode += node => (node.TrailingEntries, node.JoinAs) = (1, kind);
         });
         _servers.Add(server);
         Time?.SetSlow(true);

@@ -251,7 +251,7 @@ public sealed class StaleAccountTests : IAsyncLifetime
         Assert.NotNull(desk.Find(LoginKind.Secret, Credential.SecretId(_cluster.Secret)));
     }
 
-    private static async Task HaltAsync(SqliteServer server)
+    internal static async Task HaltAsync(SqliteServer server)
     {
         GraftNode node = server.Server.Node;
         IApplierHost group = node.Runtime.Find(GraftNode.DefaultGroup)!;

@@ -3,16 +3,17 @@ using Graft.Consensus;
 using Graft.Network;
 using Graft.Sqlite;
 using Graft.Testing;
+using Microsoft.Extensions.Logging;
 
 namespace Graft.Server.Tests;
 
 /// <summary>
 /// A secured server in which <c>default</c>, <c>blog</c>, <c>shop</c> and a dropped <c>shop</c> each have a user named
-/// <c>app</c>, with a password, a token, and unfinished work.
+/// <c>app</c>, with a password and a token.
 /// </summary>
 public sealed class TenantServer : IAsyncLifetime
 {
-    internal SecuredServer Cluster { get; } = new();
+    internal SecuredServer Cluster { get; } = new() { Log = new KeptLog { Least = LogLevel.Information } };
 
     internal GraftServer Server => Cluster.First.Server;
 
@@ -23,6 +24,16 @@ public sealed class TenantServer : IAsyncLifetime
     /// <summary>The token of an administrator.</summary>
     internal string Root { get; private set; } = "";
 
+    /// <summary>The work that <c>app</c> and the administrator left in the dropped database.</summary>
+    internal (ForeignWork OfUser, ForeignWork OfRoot) Dropped { get; private set; }
+
+    /// <summary>All routes that require a login.</summary>
+    internal IEnumerable<(string Method, Route Route)> Protected =>
+        from route in Server.Routes.Concat(Server.Calls)
+        where route.Needs != RequiredPermission.Nothing || route.Authenticates
+        from method in route.Methods.Split(", ")
+        select (method, route);
+
     private static CancellationToken Over => TestContext.Current.CancellationToken;
 
     public async ValueTask InitializeAsync()
@@ -32,6 +43,10 @@ public sealed class TenantServer : IAsyncLifetime
         Root = await Cluster.AddTokenAsync("root");
         Tenants["default"] = await AddAsync("default");
         Tenants["dropped"] = await AddAsync("shop");
+        Dropped = (
+            await ForeignWork.BeginAsync(this, "shop", Tenants["dropped"].Token),
+            await ForeignWork.BeginAsync(this, "shop", Root)
+        );
         await ReadAsync("DELETE /api/v1/databases?name=shop", Root);
         Tenants["shop"] = await AddAsync("shop");
         Tenants["blog"] = await AddAsync("blog");
@@ -39,9 +54,19 @@ public sealed class TenantServer : IAsyncLifetime
 
     public ValueTask DisposeAsync() => Cluster.DisposeAsync();
 
-    internal static string Pipeline(string sql, string? baton = null) =>
-        $$"""{"baton":{{(baton is null ? "null" : $"\"{baton}\"")}},"""
-        + $$""" "requests":[{"type":"execute","stmt":{"sql":"{{sql}}"} }]}""";
+    /// <summary>Sends a native call, and returns null on success.</summary>
+    internal static async Task<RejectReason?> CallAsync(
+        CallConnection connection,
+        ushort method,
+        GroupId group,
+        byte[] body
+    )
+    {
+        CallReply reply = await connection.CallAsync(method, group, body, HangLimit.Duration, Over);
+        return reply.Status == ReplyStatus.Done ? null
+            : FailureReply.TryRead(reply.Body.Span, out FailureReply failure) ? failure.Reason
+            : RejectReason.None;
+    }
 
     /// <summary>Sends a request such as <c>GET /status</c>, and returns the status and the body.</summary>
     internal Task<string> AskAsync(
@@ -100,31 +125,8 @@ public sealed class TenantServer : IAsyncLifetime
         await database.Group.WriteAsync(SqlWire.Encode(user), default, Over);
         string token = (string)(await ReadAsync($"{post}/api/v1/tokens", Root, """{"user":"app"}"""))["token"]!;
         await ReadAsync($"{post}/db/execute", token, $"[\"CREATE TABLE t AS SELECT 'row of {name}' AS a\"]");
-        string cursor = await AskAsync(
-            $"{post}/v3/cursor",
-            token,
-            """{"batch":{"steps":[{"stmt":{"sql":"UPDATE t SET a = a"}}]}}"""
-        );
-        return new Tenant(
-            database.Id,
-            password,
-            token,
-            (string)(await ReadAsync($"{post}/api/v1/sessions", token))["session"]!,
-            (string)(await ReadAsync($"{post}/api/v1/transactions", token))["transaction"]!,
-            [
-                (string)(await ReadAsync($"{post}/v2/pipeline", token, Pipeline("SELECT 1")))["baton"]!,
-                (string)(await ReadAsync($"{post}/v2/pipeline", token, Pipeline("BEGIN")))["baton"]!,
-                (string)JsonNode.Parse(cursor[4..].Split('\n')[0])!["baton"]!,
-            ]
-        );
+        return new Tenant(database.Id, password, token);
     }
 
-    internal sealed record Tenant(
-        GroupId Id,
-        string Password,
-        string Token,
-        string Session,
-        string Transaction,
-        string[] Batons
-    );
+    internal sealed record Tenant(GroupId Id, string Password, string Token);
 }
