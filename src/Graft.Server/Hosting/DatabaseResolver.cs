@@ -86,13 +86,16 @@ internal sealed class DatabaseResolver(ApiServices node)
         catch (Exception failure)
             when (failure is GraftException or RequestRefusedException
                 && !exchange.Response.HasStarted
-                && (RpcCall.IsCall(exchange.Request) || route is { Authenticates: true })
+                && (RpcCall.IsCall(exchange.Request) || route is { Authenticates: true } || LacksName(exchange.Request))
             )
         {
             await RefuseAsync(exchange, failure);
             return null;
         }
     }
+
+    // A libSQL client whose URL lacks the final slash requests /dev/v2/pipeline, and shows only JSON errors.
+    private static bool LacksName(HttpRequest request) => request.Path.Value is "/pipeline" or "/cursor";
 
     // A cluster without named databases refuses an unknown name as release 0.4.0 does, before any login.
     private async ValueTask<bool> RefuseIfSingleAsync(RequestContext exchange)

@@ -82,6 +82,14 @@ public sealed class HranaNamespaceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_URL_without_the_final_slash_gets_advice_that_libSQL_clients_show()
+    {
+        await CreateAsync();
+
+        Assert.Matches("^400 .*\"message\":.*with a slash", await Client.PostAsync("/dev/v2/pipeline", Pipeline));
+    }
+
+    [Fact]
     public async Task A_WebSocket_for_another_namespace_is_rejected()
     {
         Assert.Equal(HttpStatusCode.NotFound, await ConnectAsync("/", ("x-namespace", "north")));
