@@ -1,4 +1,8 @@
 using Graft.Consensus;
+using Graft.Network;
+using Graft.Simulation.Disks;
+using Graft.Simulation.Nodes;
+using Graft.Storage;
 using static Graft.Sqlite.Tests.HostCluster;
 
 namespace Graft.Sqlite.Tests;
@@ -77,6 +81,76 @@ public sealed class DatabaseLifecycleTests
             Assert.Contains(reason, message, StringComparison.Ordinal);
             Assert.Equal("", cluster.List());
         });
+
+    [Theory]
+    [InlineData(int.MaxValue, "limit of 200")]
+    [InlineData(2, "ulimit")]
+    public void At_a_limit_creation_is_refused_until_a_drop_frees_a_place(int descriptorCapacity, string reason) =>
+        Play(async cluster =>
+        {
+            await cluster.StartAsync("a");
+            await cluster.CreateAsync("shop");
+            NamedGroups registry = cluster["a"].Node.NamedGroups;
+            cluster["a"].Lifecycle.DescriptorCapacity = descriptorCapacity;
+
+            // Registrations count even without a state machine, which keeps the test fast.
+            cluster.World.Others = (_, id) => registry.Find(id)?.Name == "blog" ? cluster["a"].CreateMachine(id) : null;
+            for (int i = 1; i < Math.Min(descriptorCapacity, GroupNames.CountMax); i++)
+            {
+                await registry.CreateAsync($"d{i}", Guid.NewGuid(), default, default, CancellationToken.None);
+            }
+
+            string message = await FailsAsync(DatabaseError.LimitReached, () => cluster.CreateAsync("blog"));
+
+            Assert.Contains(reason, message, StringComparison.Ordinal);
+            await FailsAsync(DatabaseError.Exists, () => cluster.CreateAsync("shop"));
+            await cluster.DropAsync("shop");
+            await cluster.CreateAsync("blog");
+        });
+
+    [Fact]
+    public void A_full_disk_refuses_a_creation_but_not_a_drop() =>
+        Play(static async cluster =>
+        {
+            long free = 1L << 40;
+            Func<string, NodeSeams, NodeSeams> usual = cluster.World.ChangeSeams;
+            cluster.World.ChangeSeams = (node, seams) =>
+                usual(node, seams) with
+                {
+                    MeasureDisk = () => new DiskCapacity(free, 1L << 41),
+                };
+            await cluster.StartAsync("a");
+            SqliteDatabase shop = await cluster.CreateAsync("shop");
+            free = 1 << 20;
+            await cluster.WaitAsync(seconds: 10);
+            RejectedException[] refusals =
+            [
+                await Assert.ThrowsAsync<RejectedException>(() => WriteAsync(shop, "CREATE TABLE t(a)")),
+                await Assert.ThrowsAsync<RejectedException>(() => cluster.CreateAsync("blog")),
+            ];
+
+            await cluster.DropAsync("shop");
+            await cluster.WaitAsync(seconds: 1);
+
+            Assert.All(refusals, static each => Assert.Equal(RejectReason.DiskFull, each.Reason));
+            Assert.Equal("", cluster.List());
+            Assert.False(Directory.Exists(cluster.DirectoryOf("a", shop.Group.Id)));
+        });
+
+    [Fact]
+    public void A_new_replica_waits_for_space_for_its_directory()
+    {
+        var disk = new SimulatedDisk(new SeededRandom(1)) { QuotaBytes = 0 };
+
+        _ = new Generations(new DiskFolder(disk, "g2"), "/g2", () =>
+        {
+            disk.QuotaBytes = null;
+            return true;
+        });
+
+        Assert.Null(disk.QuotaBytes);
+        Assert.Equal(["g2"], disk.ListDirectories(""));
+    }
 
     [Fact]
     public void The_leader_opens_a_database_that_was_only_registered_while_clients_wait() =>
@@ -170,6 +244,26 @@ public sealed class DatabaseLifecycleTests
             await cluster.StartAsync("c");
             await cluster.CreateAsync("shop");
             Assert.False(Directory.Exists(cluster.DirectoryOf("c", id)));
+        });
+
+    [Fact]
+    public void A_database_that_no_survivor_has_stays_closed_until_a_forced_drop_frees_its_name() =>
+        Play(static async cluster =>
+        {
+            await cluster.StartAsync("a", "b", "c");
+            cluster.World.Others = (node, id) => node == "a" ? null : cluster[node].CreateMachine(id);
+            await cluster["b"].Lifecycle.CreateAsync("shop", 0, default, default, CancellationToken.None);
+            await cluster.StopAsync("c");
+            await cluster.StopAsync("b");
+            await cluster.StopAsync("a");
+            cluster.World.Others = (node, id) => cluster[node].CreateMachine(id);
+            ClusterRecovery.Plan([cluster.World.Disks["a"]]).Apply(acceptsLoss: true);
+            await cluster.StartAsync("a");
+            await Assert.ThrowsAsync<RejectedException>(() => cluster.ResolveAsync("a", "shop"));
+
+            await cluster.DropAsync("shop", force: true);
+
+            Assert.Null(await WriteAsync(await cluster.CreateAsync("shop"), "CREATE TABLE t(a)"));
         });
 
     [Fact]
