@@ -58,10 +58,21 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
             };
             foreach ((string label, GroupSource source) in await catalog.ListExistingAsync(linked.Token))
             {
-                GroupHistory? newer = all.FirstOrDefault(each => each.Group == source.Group) is { } kept
-                    ? await SurvivorComparison.FindNewerAsync(source, kept, now, linked.Token)
-                    : (await source.ListAsync(linked.Token)).FirstOrDefault(each => each.Epoch == survivor.Epoch);
-                check.Ahead.AddRange(newer is null ? [] : [(label, newer)]);
+                try
+                {
+                    GroupHistory? newer = all.FirstOrDefault(each => each.Group == source.Group) is { } kept
+                        ? await SurvivorComparison.FindNewerAsync(source, kept, now, linked.Token)
+                        : (await source.ListAsync(linked.Token)).FirstOrDefault(each => each.Epoch == survivor.Epoch);
+                    check.Ahead.AddRange(newer is null ? [] : [(label, newer)]);
+                }
+                catch (ArchiveException exception)
+                {
+                    // This must not hide the writes that the other databases would lose.
+                    check = check with
+                    {
+                        Error = check.Error ?? $"database {label}: {exception.Message.TrimEnd('.')}",
+                    };
+                }
             }
 
             return check;

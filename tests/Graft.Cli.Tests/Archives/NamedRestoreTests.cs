@@ -295,6 +295,41 @@ public sealed class NamedRestoreTests : IDisposable
         );
     }
 
+    [Fact]
+    public async Task A_recovery_names_the_databases_that_would_lose_writes_even_if_another_is_not_archived()
+    {
+        GroupId shop;
+        await using (await StartAsync("node", _archive))
+        {
+            await CreateAsync("blog", "bob");
+            await CreateAsync("shop", "ann");
+            shop = Find("shop").Id;
+            await Poll.UntilAsync(() =>
+                Directory.GetFiles(_archive, "*-created-*", SearchOption.AllDirectories).Length >= 2
+            );
+            await RunAsync("archive", "snapshot", "--database", "shop");
+        }
+
+        SurvivorState[] kept = [.. ClusterRecovery.Plan([new Graft.Storage.FileDisk(_scratch.PathOf("node"))]).Sources];
+        kept[1] = kept[1] with { Epoch = new Epoch(9UL << 32) };
+        kept[2] = kept[2] with { Last = default, Commit = default };
+
+        RecoveryArchiveCheck? check = await RecoveryArchiveCheck.RunAsync(
+            GraftProgram.Read(["sql", "--timeout", "4m"], new TestTerminal().Terminal),
+            new ArchiveInput(),
+            _archive,
+            kept[0],
+            kept,
+            [],
+            TestContext.Current.CancellationToken
+        );
+
+        string text = check!.Describe("graft");
+        Assert.Contains("database blog: ", text, StringComparison.Ordinal);
+        Assert.Contains("the archive has writes to shop", text, StringComparison.Ordinal);
+        Assert.Contains($"--database-id {shop.Value}", text, StringComparison.Ordinal);
+    }
+
     private HostedDatabase Find(string name) => _databases(name)!;
 
     // Creates the database as an earlier run would have, and lets the restore fail there.
