@@ -16,8 +16,8 @@ internal static partial class OpenFiles
 
     private const ulong Assemblies = 400;
 
-    // A page store's control, base and hash files, and its journal's segments.
-    private const ulong PerDatabase = 10;
+    // A page store's control, base and hash files, and two descriptors for each of five journal segments.
+    private const ulong PerDatabase = 13;
 
     // The connections' shares leave this part of the descriptors (1/n).
     private const ulong ReservedPart = 8;

@@ -75,7 +75,7 @@ public sealed class DatabaseOperationsTests
         clock.Advance(TimeSpan.FromSeconds(61));
 
         Assert.StartsWith("database shop: ", Find(DatabaseRules.Unfinished)?.Reason, StringComparison.Ordinal);
-        Assert.Contains("16,400", Find(DatabaseRules.OpenFiles)?.Remedy, StringComparison.Ordinal);
+        Assert.Contains("21,200", Find(DatabaseRules.OpenFiles)?.Remedy, StringComparison.Ordinal);
 
         Condition? Find(ConditionKind kind)
         {

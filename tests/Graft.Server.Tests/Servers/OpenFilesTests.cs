@@ -3,9 +3,9 @@ namespace Graft.Server.Tests;
 public sealed class OpenFilesTests
 {
     [Theory]
-    [InlineData(7, 1024, null)]
-    [InlineData(200, 4096, 16_400L)]
-    [InlineData(200, 16_400, null)]
+    [InlineData(6, 1024, null)]
+    [InlineData(200, 4096, 21_200L)]
+    [InlineData(200, 21_200, null)]
     public void Databases_must_fit_into_the_descriptors_that_connections_leave(int count, ulong files, long? needed) =>
         Assert.Equal(needed, OpenFiles.FindNeededLimit(count, files));
 
