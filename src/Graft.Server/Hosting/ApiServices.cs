@@ -10,6 +10,7 @@ internal sealed class ApiServices : IAsyncDisposable
     private readonly MemoryBudget _responses;
     private readonly RequestPacer _pacer;
     private readonly GcTrigger? _gcTrigger;
+    private readonly QuietWatch? _quiet;
     private readonly MemoryBudget _temporary;
     private readonly TransactionMeter _transactions;
     private readonly DatabaseMeter? _databaseMeter;
@@ -33,6 +34,7 @@ internal sealed class ApiServices : IAsyncDisposable
         _temporary = new MemoryBudget(options.RequestsBytesMax / 2);
         _pacer = new RequestPacer(MemoryShares.Of(options.MemoryBytes).Copies, TimeProvider.System);
         _gcTrigger = options.CollectsGarbage ? new GcTrigger(TimeProvider.System) : null;
+        _quiet = _gcTrigger?.ReturnWhenQuiet(() => cluster.NamedDatabases.Any());
         Metrics = new MetricsPage(cluster.Node.Id, parts.WebMeters);
         cluster.Databases?.Lifecycle.DescriptorCapacity = OpenFiles.CountDatabasesMax();
         var series = new DatabaseSeries(cluster, database.Machine);
@@ -124,6 +126,7 @@ internal sealed class ApiServices : IAsyncDisposable
         _databaseMeter?.Dispose();
         _archive?.Dispose();
         Metrics.Dispose();
+        _quiet?.Dispose();
         _gcTrigger?.Dispose();
     }
 }

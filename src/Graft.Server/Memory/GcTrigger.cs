@@ -69,6 +69,20 @@ internal sealed class GcTrigger(TimeProvider time, Action<bool> collect, Func<lo
         collect(false);
     }
 
+    /// <summary>Also returns memory after a burst of other work, at a time when the pause delays few requests.</summary>
+    internal QuietWatch ReturnWhenQuiet(Func<bool> isWanted) =>
+        new(
+            time,
+            static () => GC.GetTotalAllocatedBytes(),
+            () =>
+            {
+                if (isWanted())
+                {
+                    Return();
+                }
+            }
+        );
+
     private void Return()
     {
         bool isSmall = used() <= BlockingBytesMax;

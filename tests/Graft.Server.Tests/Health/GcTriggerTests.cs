@@ -26,6 +26,24 @@ public sealed class GcTriggerTests
     }
 
     [Fact]
+    public void Only_the_first_quiet_interval_after_a_burst_is_reported()
+    {
+        var clock = new HandClock();
+        long allocated = 0;
+        List<long> reported = [];
+        using var watch = new QuietWatch(clock, () => allocated * Mebi, () => reported.Add(allocated));
+        int[] intervals = [100, 1, 200, 200, 1, .. Enumerable.Repeat(30, 20)];
+
+        foreach (int mebibytes in intervals)
+        {
+            allocated += mebibytes;
+            clock.Ring!();
+        }
+
+        Assert.Equal([502L], reported);
+    }
+
+    [Fact]
     public void Memory_is_released_once_a_large_heap_is_no_longer_in_use()
     {
         var clock = new HandClock();

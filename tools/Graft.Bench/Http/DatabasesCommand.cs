@@ -29,7 +29,7 @@ internal static class DatabasesCommand
     private static readonly TimeSpan LockTime = TimeSpan.FromMilliseconds(20);
 
     // Groups become quiescent, and release their threads and caches.
-    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(16);
+    private static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(25);
 
     internal static async Task<int> RunAsync(ReadOnlyMemory<string> args)
     {
