@@ -123,9 +123,13 @@ public sealed class RaftNodeTests
 
     internal sealed record Add(long Amount, string By);
 
-    internal sealed class Counter : IStateMachine<Add, long>
+    internal sealed class Counter : IStateMachine<Add, long>, IDisposable
     {
         internal long Total { get; private set; }
+
+        internal bool IsDisposed { get; private set; }
+
+        public void Dispose() => IsDisposed = true;
 
         public long Apply(Add command, AppliedAt at) => Total += command.Amount;
 

@@ -161,10 +161,15 @@ public static class GraftGroupExtensions
                 NewNode = (hosted, group) => new RaftNode<TMachine, TCommand, TResult>(codec, hosted, group),
             };
 
-            TypedStateMachine<TCommand, TResult> NewMachine(IServiceProvider provider, GroupId id) =>
-                wrap(ActivatorUtilities.CreateInstance<TMachine>(provider), reason =>
-                    MachineEvents.Partial(provider.GetRequiredService<ILogger<GraftNode>>(), id, reason)
+            TypedStateMachine<TCommand, TResult> NewMachine(IServiceProvider provider, GroupId id)
+            {
+                TypedStateMachine<TCommand, TResult> adapter = wrap(
+                    ActivatorUtilities.CreateInstance<TMachine>(provider),
+                    reason => MachineEvents.Partial(provider.GetRequiredService<ILogger<GraftNode>>(), id, reason)
                 );
+                adapter.OwnsMachine = true;
+                return adapter;
+            }
         }
     }
 }

@@ -85,6 +85,9 @@ public static class GraftServiceCollectionExtensions
                 results,
                 warn: reason => MachineEvents.Partial(provider.GetRequiredService<ILogger<GraftNode>>(), group, reason)
             )
+            {
+                OwnsMachine = group != GraftNode.DefaultGroup,
+            }
         );
         return AddTypedNode(services, new RaftNode<TMachine, TCommand, TResult>(commands, results, hosted));
     }
@@ -119,6 +122,9 @@ public static class GraftServiceCollectionExtensions
             new TypedStateMachine<TCommand, TResult>(CreateMachine<TMachine>(provider, group), codec, warn: reason =>
                 MachineEvents.Partial(provider.GetRequiredService<ILogger<GraftNode>>(), group, reason)
             )
+            {
+                OwnsMachine = group != GraftNode.DefaultGroup,
+            }
         );
         return AddTypedNode(services, new RaftNode<TMachine, TCommand, TResult>(codec, hosted));
     }

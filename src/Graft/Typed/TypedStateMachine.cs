@@ -8,7 +8,7 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
     IStateMachine<TCommand, TResult> machine,
     ITypedCodec<TCommand, TResult> codec,
     Action<string>? warn = null
-) : IStateMachine, IDigest, IMarkingGate, IVersionedStateMachine, IOptionalDeletionClassifier
+) : IStateMachine, IDigest, IMarkingGate, IVersionedStateMachine, IOptionalDeletionClassifier, IAsyncDisposable
 {
     private const int LostNamesMax = 5;
 
@@ -26,7 +26,22 @@ internal sealed class TypedStateMachine<TCommand, TResult>(
 
     internal IStateMachine<TCommand, TResult> Machine => machine;
 
+    /// <summary>Whether this adapter disposes the state machine, because no service container does.</summary>
+    internal bool OwnsMachine { get; set; }
+
     public int SupportedVersion => MachineVersion.Of(machine);
+
+    public ValueTask DisposeAsync()
+    {
+        object? owned = OwnsMachine ? machine : null;
+        if (owned is IAsyncDisposable disposable)
+        {
+            return disposable.DisposeAsync();
+        }
+
+        (owned as IDisposable)?.Dispose();
+        return ValueTask.CompletedTask;
+    }
 
     public override string ToString() => machine.ToString() ?? typeof(TCommand).Name;
 
