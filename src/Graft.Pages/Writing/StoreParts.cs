@@ -14,8 +14,12 @@ internal sealed record StoreParts(
     VersionList Versions
 )
 {
+    private const int SmallSegmentsMax = 5;
+
     /// <inheritdoc cref="PageStoreOptions.FlushBytes"/>
-    internal long FlushBytes => Math.Min(Options.FlushBytes, JournalShare / 4);
+    /// <remarks>While a pin delays the folds, small segments would use up the file descriptors.</remarks>
+    internal long FlushBytes =>
+        Index.Segments.Length > SmallSegmentsMax ? Options.FlushBytes : Math.Min(Options.FlushBytes, JournalShare / 4);
 
     /// <inheritdoc cref="PageStoreOptions.FoldBytes"/>
     internal long FoldBytes => Math.Min(Options.FoldBytes, JournalShare);

@@ -9,13 +9,13 @@ namespace Graft.Sqlite;
 /// <param name="structure">Checks the version before it is written.</param>
 /// <param name="store">The version's store.</param>
 /// <param name="saved">Called once the snapshot of an undamaged database is durable.</param>
-/// <param name="slots">Limits the images that are written at once; null for no limit.</param>
+/// <param name="budgets">Limits the images that are written at once; null for no limit.</param>
 internal sealed class EffectsImage(
     ReaderPin pin,
     StructureCheck structure,
     PageStore store,
     Action saved,
-    SemaphoreSlim? slots
+    NodeBudgets? budgets
 ) : IFlushingImage
 {
     private const int PageBytes = FixedSettings.PageSize;
@@ -37,6 +37,7 @@ internal sealed class EffectsImage(
     {
         ReaderPin open = _pin ?? throw new ObjectDisposedException(nameof(EffectsImage));
         store.Flush();
+        SemaphoreSlim? slots = budgets?.SnapshotSlots(open.Version.FileBytes);
         await (slots?.WaitAsync(cancellation) ?? Task.CompletedTask);
         try
         {

@@ -219,7 +219,7 @@ internal sealed class EffectsReplica : IReplica
     }
 
     public IStateImage Capture() =>
-        new EffectsImage(PinForCheck(), _structure, _store, DeleteStatementFile, _services.SnapshotSlots);
+        new EffectsImage(PinForCheck(), _structure, _store, DeleteStatementFile, _services.SnapshotBudgets);
 
     public SqliteImage CaptureForBackup()
     {

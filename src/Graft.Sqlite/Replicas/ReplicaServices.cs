@@ -82,8 +82,8 @@ internal sealed class ReplicaServices
     /// <inheritdoc cref="ExecutorHost.SharedPages"/>
     internal SharedPageBudget? SharedPages => Options.IsNamed ? Budgets.Pages : null;
 
-    /// <inheritdoc cref="NodeBudgets.Snapshots"/>
-    internal SemaphoreSlim? SnapshotSlots => Options is { IsNamed: true, Inline: false } ? Budgets.Snapshots : null;
+    /// <summary>The budgets that limit this database's snapshots, if any do.</summary>
+    internal NodeBudgets? SnapshotBudgets => Options is { IsNamed: true, Inline: false } ? Budgets : null;
 
     /// <summary>The writer thread, which serializes changes to the state with the start of transactions.</summary>
     internal SqliteWorker Writer { get; }

@@ -6,6 +6,9 @@ namespace Graft.Sqlite;
 /// <param name="memory">The node's memory budget; null if it has none.</param>
 internal sealed class NodeBudgets(SqliteMemory? memory)
 {
+    private const long SmallSnapshotBytesMax = 256 << 20;
+
+    private readonly SemaphoreSlim[] _snapshots = [new(2), new(2)];
     private object? _upgrading;
 
     internal SqliteMemory? Memory => memory;
@@ -23,7 +26,8 @@ internal sealed class NodeBudgets(SqliteMemory? memory)
     internal TransactionSlots Transactions { get; } = new();
 
     /// <summary>Limits the named databases' concurrent snapshots. Each needs a thread and a page cache.</summary>
-    internal SemaphoreSlim Snapshots { get; } = new(2);
+    /// <remarks>A waiting snapshot keeps its journal from being folded, so small ones don't wait for large ones.</remarks>
+    internal SemaphoreSlim SnapshotSlots(long bytes) => _snapshots[bytes <= SmallSnapshotBytesMax ? 0 : 1];
 
     /// <summary>Lets one database at a time change its engine, because that copies the database.</summary>
     internal bool TryBeginUpgrade(object database) =>

@@ -106,6 +106,27 @@ public sealed class StoreThreadTests
         Assert.InRange(store.Sizes.JournalBytes, 0, 1 << 20);
     }
 
+    [Fact]
+    public void A_pin_on_a_small_store_retains_few_segments()
+    {
+        var disk = new MemoryDisk();
+        using var store = PageStore.Open(disk, "pages", new() { Inline = true, Shared = new(1 << 20, 0) });
+        store.Create(0, 64 << 10);
+        store.File(0).SetPageCount(1);
+        using PagePin pin = store.Pin(PinKind.Protected);
+        for (ulong version = 1; version <= 300; version++)
+        {
+            store.File(0).Modify(1).Fill((byte)version);
+            store.Commit(new LogIndex(version), [], []);
+        }
+
+        Assert.InRange(store.Sizes.JournalBytes, 18 << 20, 20 << 20);
+        Assert.Equal(
+            6,
+            disk.ListFiles("pages").Count(static name => name.StartsWith("journal", StringComparison.Ordinal))
+        );
+    }
+
     // Version v writes its number to page 1 + v % Pages, so the expected value of any page follows from the version.
     private static ulong Expected(ulong version, uint page) => version + Pages - ((version + Pages + 1 - page) % Pages);
 

@@ -43,17 +43,20 @@ public sealed class NamedResourceTests
         using IStateImage image = await database.Machine.CaptureAsync();
         using var stop = new CancellationTokenSource();
         var unread = new Pipe(new PipeOptions(pauseWriterThreshold: 1, resumeWriterThreshold: 1));
-        await _budgets.Snapshots.WaitAsync(Token);
+        SemaphoreSlim large = _budgets.SnapshotSlots(1L << 30);
+        await Task.WhenAll(large.WaitAsync(Token), large.WaitAsync(Token));
+        Assert.Equal(2, _budgets.SnapshotSlots(0).CurrentCount);
+        await _budgets.SnapshotSlots(0).WaitAsync(Token);
 
         Task stalled = image.WriteAsync(unread.Writer.AsStream(), stop.Token).AsTask();
         Task<byte[]> waiting = database.ImageAsync();
-        (int Slots, bool IsWritten) during = (_budgets.Snapshots.CurrentCount, waiting.IsCompleted);
+        (int Slots, bool IsWritten) during = (_budgets.SnapshotSlots(0).CurrentCount, waiting.IsCompleted);
         await stop.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => stalled);
         Assert.NotEmpty(await waiting);
         Assert.Equal((0, false), during);
-        Assert.Equal(1, _budgets.Snapshots.CurrentCount);
+        Assert.Equal(1, _budgets.SnapshotSlots(0).CurrentCount);
     }
 
     [Fact]
