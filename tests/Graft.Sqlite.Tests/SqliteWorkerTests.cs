@@ -46,7 +46,9 @@ public sealed class SqliteWorkerTests
             {
                 if (++starts < 3)
                 {
+#pragma warning disable MA0012 // Imitates the runtime, when it cannot start a thread.
                     throw new InsufficientMemoryException();
+#pragma warning restore MA0012
                 }
             },
         };

@@ -34,7 +34,7 @@ public sealed class RaftGroupsTests
             Assert.Equal([Declared, Tenant], await GroupsOf(other).ListAsync(Token));
             Counter machine = await tenant.ReadAsync(static counter => counter, default, Token);
             await GroupsOf(other).DeleteAsync(Tenant, Token);
-            await world.UntilAsync(() => machine.IsDisposed, "the state machine is disposed");
+            await world.World.UntilAsync(() => machine.IsDisposed, "the state machine is disposed");
             await AssertMissingAsync(tenant);
             Assert.Equal([Declared], await GroupsOf(host).ListAsync(Token));
         });

@@ -1,6 +1,5 @@
 using System.Text;
 using Graft.Consensus;
-using Graft.Network;
 
 namespace Graft.Archive;
 

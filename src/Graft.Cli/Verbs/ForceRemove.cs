@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Graft.Consensus;
-using Graft.Network;
 using Graft.Programs;
 using Graft.Storage;
 

@@ -1,5 +1,3 @@
-using Graft.Consensus;
-
 namespace Graft.Sqlite;
 
 /// <summary>Finishes interrupted creations and drops, while this node leads the default group.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Graft.Consensus;
-using Graft.Network;
 
 namespace Graft.Sqlite;
 

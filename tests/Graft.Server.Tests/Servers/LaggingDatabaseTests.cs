@@ -15,7 +15,9 @@ public sealed class LaggingDatabaseTests : IAsyncLifetime
 
     private readonly TenantServer _server = new();
     private readonly ManualResetEventSlim _resumed = new();
+#pragma warning disable CA2213 // The cluster owns the node.
     private SqliteServer _node = null!;
+#pragma warning restore CA2213
 
     public async ValueTask InitializeAsync()
     {

@@ -1,5 +1,4 @@
 using Graft.Consensus;
-using Graft.Network;
 using Graft.Simulation.Disks;
 using Graft.Simulation.Nodes;
 using Graft.Storage;

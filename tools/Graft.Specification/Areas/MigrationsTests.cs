@@ -66,7 +66,7 @@ public class MigrationsInfrastructureTests(MigrationsInfrastructureTests.Setup s
     // Graft waits for the write lock. This version awaits the call, and also checks the rollback.
     public override async Task Can_apply_two_migrations_in_transaction_async()
     {
-        await using DbContext context = Fixture.CreateContext();
+        await using MigrationsInfrastructureFixtureBase.MigrationsContext context = Fixture.CreateContext();
         DatabaseFacade database = context.Database;
         await database.EnsureDeletedAsync();
 
@@ -74,7 +74,11 @@ public class MigrationsInfrastructureTests(MigrationsInfrastructureTests.Setup s
         {
             await database.MigrateAsync("Migration1");
             await database.MigrateAsync("Migration2");
-            Assert.Equal(database.GetMigrations().Take(2), await database.GetAppliedMigrationsAsync());
+            Assert.Equal(
+                database.GetMigrations().Take(2),
+                await database.GetAppliedMigrationsAsync(),
+                StringComparer.Ordinal
+            );
         }
 
         Assert.Empty(await database.GetAppliedMigrationsAsync());
