@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Graft.Consensus;
-using Graft.Network;
 using Graft.Storage;
 
 namespace Graft.Archive;
@@ -377,6 +376,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
 
         if (
             _markers is not null
+            && _options.Databases!.WasUsed()
             && Volatile.Read(ref _senders).TryGetValue(GraftNode.DefaultGroup, out GroupSender? sender)
             && Volatile.Read(ref _refused) is null
         )
@@ -426,12 +426,15 @@ internal sealed class ClusterArchiver : IAsyncDisposable
 
     private async Task<TimeSpan> MaintainAsync(CancellationToken cancellation)
     {
-        await _round.RunAsync(_groups(), group => UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation));
-        if (_options.Databases is { } databases && _groups().Count > 0)
+        Exception? failure = await _round.TryRunAsync(_groups(), group =>
+            UpkeepOf(group).Maintenance.PollAsync(_tails.IsOwn, cancellation)
+        );
+        if (_options.Databases is { } databases && databases.WasUsed() && _groups().Count > 0)
         {
             await Dropped.PollAsync(databases.IsDeleted, cancellation);
         }
 
+        GroupRound.ThrowIfFailed(failure);
         return MaintenanceInterval;
     }
 

@@ -10,6 +10,9 @@ internal sealed record DatabaseSource(
     Func<GroupId, bool> IsDeleted
 )
 {
+    /// <summary>Whether the cluster has ever had a named database. If not, there are no markers to list.</summary>
+    internal Func<bool> WasUsed { get; init; } = static () => true;
+
     /// <summary>Called when the archiver has stopped using the notes of some deleted groups.</summary>
     internal Action? OnReleased { get; init; }
 

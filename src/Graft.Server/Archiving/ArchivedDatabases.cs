@@ -25,7 +25,11 @@ internal sealed class ArchivedDatabases
     )
     {
         (_node, _host, _data, _time) = (node, host, data, time);
-        Source = new DatabaseSource(FindName, node.NamedGroups.IsDeleted) { OnReleased = DeleteNotes };
+        Source = new DatabaseSource(FindName, node.NamedGroups.IsDeleted)
+        {
+            OnReleased = DeleteNotes,
+            WasUsed = () => node.Runtime.Registry.Revision > 0 || host.All.Any(static each => !each.IsDefault),
+        };
         DeleteNotes();
 
         void DeleteNotes() => ArchiveNotesFile.DeleteObsolete(directory, node.NamedGroups.IsDeleted);

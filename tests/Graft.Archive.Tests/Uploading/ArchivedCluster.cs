@@ -172,7 +172,10 @@ internal sealed class ArchivedCluster : IAsyncDisposable
                 Databases = new(
                     id => _named.Find(each => each.Id == id) is { } named ? (named._name, null) : null,
                     id => _named.Exists(each => each.Id == id && each.IsDeleted)
-                ),
+                )
+                {
+                    WasUsed = () => _named.Count > 0,
+                },
             },
             _time
         );

@@ -176,6 +176,46 @@ public sealed class NamedDatabaseTests : IDisposable
         );
 
     [Fact]
+    public void A_database_whose_maintenance_fails_does_not_hide_the_loss_of_a_dropped_one() =>
+        Play(
+            async (world, cluster) =>
+            {
+                string broken = PrefixOf(cluster.Create("broken", 1));
+                string dropped = PrefixOf(await CreateAndDropAsync(world, cluster, isForced: false));
+                _store.Before = (_, name) =>
+                {
+                    if (name.StartsWith(broken, StringComparison.Ordinal))
+                    {
+                        throw new ArchiveException(ArchiveError.Failed, "Access denied.");
+                    }
+                };
+
+                _store
+                    .Objects.Keys.Where(name => name.StartsWith(dropped, StringComparison.Ordinal))
+                    .ToList()
+                    .ForEach(name => _store.Objects.Remove(name));
+
+                Assert.NotNull(await FindLossAfterRestartAsync(world, cluster));
+            }
+        );
+
+    [Fact]
+    public void A_cluster_that_never_had_a_named_database_lists_no_markers() =>
+        Play(
+            async (world, cluster) =>
+            {
+                List<string> names = [];
+                _store.Before = (_, name) => names.Add(name);
+
+                await cluster.RestartAsync(0);
+                await world.DelayAsync(TimeSpan.FromSeconds(10));
+
+                Assert.NotEmpty(names);
+                Assert.DoesNotContain(DatabaseMarkerName.PrefixOf(Sample.Cluster, null), names, StringComparer.Ordinal);
+            }
+        );
+
+    [Fact]
     public void The_deletion_of_a_dropped_database_is_reported_until_the_loss_is_accepted() =>
         Play(
             async (world, cluster) =>
