@@ -157,6 +157,7 @@ internal sealed class ArchiveInput
                 run.Selection.CheckedName ?? run.Selection.Text,
                 id,
                 time,
+                hasEpoch: run.Typed.GetValue(EpochOption) is not null,
                 cancellation
             );
         }
@@ -241,7 +242,7 @@ internal sealed class ArchiveInput
         List<ClusterId> found = [];
         foreach (ClusterId cluster in clusters)
         {
-            if (await ArchivedDatabase.ListAsync(archive.Store, cluster, database, cancellation) is [_, ..])
+            if (await new ArchivedDatabases(archive, cluster).ListSourcesAsync(database, cancellation) is [_, ..])
             {
                 found.Add(cluster);
             }

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Graft.Archive;
 using Graft.Consensus;
-using Graft.Network;
 using Graft.Programs;
 using Graft.Server;
 
@@ -343,6 +342,12 @@ internal sealed class ArchiveRestore
             );
         }
 
+        await ArchiveFailure.CatchAsync(archive, async () =>
+        {
+            var catalog = new ArchivedDatabases(archive, source.Cluster);
+            await catalog.CheckFinishedAsync(run, restored, run.Typed.GetValue(_allowsOlder), cancellation);
+            return restored;
+        });
         if (selection is null && restored.Export?.Totals is not null)
         {
             throw new FailureException(

@@ -1,6 +1,5 @@
 using Graft.Archive;
 using Graft.Consensus;
-using Graft.Network;
 using Graft.Sqlite;
 using Graft.Storage;
 
@@ -52,13 +51,13 @@ internal sealed class ClusterReplay(
         )
         {
             NamedGroup? named = registry.Named.FirstOrDefault(each => each.Id == id);
-            string? name = named?.Name;
-            string label = name ?? $"ID {id.Value}";
-            if (name is null && GroupNames.EpochOf(id) < first.Epoch.Number)
+            string label = named?.Name ?? $"ID {id.Value}";
+            if (ArchivedDatabases.WarnIfLost(run, first, id))
             {
-                run.Warn($"omitting a database that was lost in a recovery; restore it with --database-id {id.Value}");
+                continue;
             }
-            else if (!allowsOlder || found.Histories.Any(each => each.Group == id && each.Restorable.Count > 0))
+
+            if (!allowsOlder || found.Histories.Any(each => each.Group == id && each.Restorable.Count > 0))
             {
                 bool isYoung = end - (named?.CreatedAt ?? CreatedAt(id)) <= CreationMax;
                 Keep(await ReplayAsync(id, label), label, isYoung, all);
@@ -67,6 +66,11 @@ internal sealed class ClusterReplay(
             {
                 run.Warn($"omitting the database {label}, which has no restore point");
             }
+        }
+
+        foreach (RestoredDatabase each in all)
+        {
+            await catalog.CheckFinishedAsync(run, each, allowsOlder, cancellation);
         }
 
         all = [.. all.OrderBy(static each => each.State!.Name, StringComparer.Ordinal), first];

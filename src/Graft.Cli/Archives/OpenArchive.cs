@@ -12,6 +12,9 @@ internal sealed record OpenArchive(IArchiveStore Store, ArchiveKeys Keys, string
     /// <summary>The flags that select the database being read, with a leading space. Empty for the default.</summary>
     internal string Selector { get; set; } = "";
 
+    /// <summary>The database that an interrupted restore has created. It is archived too, but lacks the data.</summary>
+    internal (ClusterId Cluster, GroupId Group)? UnfinishedTarget { get; set; }
+
     /// <summary>The URL and <see cref="Selector"/>, for suggested commands.</summary>
     internal string Arguments => ShellWord.Of(Url) + Selector;
 

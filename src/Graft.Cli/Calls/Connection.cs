@@ -11,6 +11,9 @@ namespace Graft.Cli;
 /// </summary>
 internal sealed class Connection : IAsyncDisposable
 {
+    internal const string NeedsAdministrator =
+        "with --database, this command needs an administrator of the default database";
+
     // Long enough to reach a member on the same continent, without further delaying a command that has already failed.
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -65,6 +68,10 @@ internal sealed class Connection : IAsyncDisposable
         catch (FailureException failed) when (failed.Failure.Code is FailureCode.Unreachable or FailureCode.NoQuorum)
         {
             // The command itself reports an outage.
+        }
+        catch (FailureException denied) when (denied.Failure.Code == FailureCode.Auth)
+        {
+            throw new FailureException(denied.Failure with { Facts = denied.Failure.Facts.Add(NeedsAdministrator) });
         }
     }
 

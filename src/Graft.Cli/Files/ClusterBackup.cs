@@ -61,7 +61,7 @@ internal static class ClusterBackup
                     cancellation
                 );
                 directory.Add(database.Name, backup.Database, backup.Index);
-                directory.Expect(database.Name, database.MaxBytes);
+                directory.Expect(database.Name, database.MaxBytes, database.Phase == DatabasePhase.Restoring);
                 stored.Add((selected, backup));
             }
             catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)

@@ -10,6 +10,7 @@ internal sealed class DatabaseDirectory : IDisposable
 
     // Lists every database with its size limit, even one whose backup has failed.
     private const string ListFile = "databases.txt";
+    private const string Unfinished = "unfinished";
 
     private readonly string _path;
     private readonly ScratchDirectory _scratch;
@@ -35,14 +36,28 @@ internal sealed class DatabaseDirectory : IDisposable
     public void Dispose() => _scratch.Dispose();
 
     /// <summary>Returns the size limits by name. A directory that a user has assembled has none.</summary>
-    /// <exception cref="FailureException">A listed database has no file.</exception>
+    /// <exception cref="FailureException">A listed database has no file, or may lack data.</exception>
     internal static Dictionary<string, long> ReadLimits(string directory)
     {
         string path = Path.Join(directory, ListFile);
         var limits = new Dictionary<string, long>(StringComparer.Ordinal);
         foreach (string line in File.Exists(path) ? File.ReadLines(path).Where(static each => each.Length > 0) : [])
         {
-            string[] words = line.Split(' ');
+            string[] words = line.TrimEnd().Split(' ');
+            if (words is [var database, _, Unfinished])
+            {
+                throw new FailureException(
+                    new Failure(
+                        FailureCode.Refused,
+                        $"{database} was copied during an unfinished restore, and may lack data"
+                    )
+                    {
+                        Outcome = Outcome.NotApplied,
+                        Hints = [$"to accept it as it is, delete the word '{Unfinished}' from {ShellWord.Of(path)}"],
+                    }
+                );
+            }
+
             limits[words[0]] =
                 words is [_, var text]
                 && long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long bytes)
@@ -64,8 +79,10 @@ internal sealed class DatabaseDirectory : IDisposable
     }
 
     /// <summary>Records that the directory is complete only with a database.</summary>
-    internal void Expect(string name, long maxBytes) =>
-        _list.Add(string.Create(CultureInfo.InvariantCulture, $"{name} {maxBytes}"));
+    internal void Expect(string name, long maxBytes, bool isRestoring = false) =>
+        _list.Add(
+            string.Create(CultureInfo.InvariantCulture, $"{name} {maxBytes}{(isRestoring ? $" {Unfinished}" : "")}")
+        );
 
     /// <summary>Returns where to write a database.</summary>
     internal string PathOf(string name) => Path.Join(_partial, name + Extension);

@@ -57,25 +57,18 @@ internal static class ArchiveVerify
 
                 List<string> problems = [];
                 var databases = new ArchivedDatabases(archive, main.Cluster);
-                foreach (
-                    (string label, GroupSource source) in (await databases.ListExistingAsync(cancellation)).Prepend(
-                        (DatabaseNames.Default, main)
-                    )
-                )
+                List<(string Label, GroupSource Source)> named = await (
+                    await TryVerifyAsync(DatabaseNames.Default, main) is { } first
+                        ? databases.ListExistingAsync(run, first, cancellation)
+                        : databases.ListExistingAsync(cancellation)
+                );
+                foreach ((string label, GroupSource source) in named)
                 {
-                    try
-                    {
-                        await VerifyAsync(run.ForDatabase(label), archive, source, ageMax, cancellation);
-                    }
-                    catch (FailureException failed)
-                        when (failed.Failure.Code is not (FailureCode.Interrupted or FailureCode.Unreachable))
-                    {
-                        problems.Add($"{label}: {failed.Failure.Message}");
-                    }
+                    await TryVerifyAsync(label, source);
                 }
 
-                int dropped = (await databases.ListAsync(null, cancellation)).Count(static each =>
-                    each.Drop is not null
+                int dropped = (await databases.ListAsync(null, cancellation)).Count(each =>
+                    each.Drop is not null && !named.Exists(other => other.Source.Group == each.Group)
                 );
                 if (dropped > 0)
                 {
@@ -91,10 +84,24 @@ internal static class ArchiveVerify
                             Hints = ["for details, use --database NAME instead of --all"],
                         }
                     );
+
+                async Task<RestoredDatabase?> TryVerifyAsync(string label, GroupSource source)
+                {
+                    try
+                    {
+                        return await VerifyAsync(run.ForDatabase(label), archive, source, ageMax, cancellation);
+                    }
+                    catch (FailureException failed)
+                        when (failed.Failure.Code is not (FailureCode.Interrupted or FailureCode.Unreachable))
+                    {
+                        problems.Add($"{label}: {failed.Failure.Message}");
+                        return null;
+                    }
+                }
             });
         });
 
-        async Task VerifyAsync(
+        async Task<RestoredDatabase> VerifyAsync(
             Invocation run,
             OpenArchive archive,
             GroupSource source,
@@ -131,12 +138,17 @@ internal static class ArchiveVerify
                 var restored = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false)
                 {
                     Export = export,
+                    State = (replay.Machine as SqliteStateMachine)?.State,
+                    Groups = replay.Groups,
+                    Epoch = replay.Epoch,
                 };
                 ulong? checksum = replay.ReplicatesEffects
                     ? ulong.CreateTruncating(await replay.DigestAsync(cancellation))
                     : null;
                 return new Trial(restored, report, checksum, run.Terminal.Time.GetElapsedTime(begun));
             });
+            var catalog = new ArchivedDatabases(archive, source.Cluster);
+            await catalog.CheckFinishedAsync(run, trial.Made, allowsUnfinished: true, cancellation);
             if (ageMax is { } limit)
             {
                 CheckAge(trial.Made, heartbeat, now, run.Terminal.Time.GetUtcNow(), limit);
@@ -147,6 +159,7 @@ internal static class ArchiveVerify
                 : run.IsQuiet ? ""
                 : $"{(name is null ? "" : $"{name}: ")}{trial.Describe()}"
             );
+            return trial.Made;
         }
     }
 

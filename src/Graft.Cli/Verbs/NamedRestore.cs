@@ -6,10 +6,12 @@ namespace Graft.Cli;
 /// <summary>The part of <c>graft restore</c> that finds or creates the target of each database.</summary>
 /// <param name="archive">Reads the archive.</param>
 /// <param name="dryRun">The command's flag.</param>
+/// <param name="yes">The command's flag.</param>
 /// <param name="replace">Restores into the selected database, and returns the text to print.</param>
 internal sealed class NamedRestore(
     ArchiveRestore archive,
     Option<bool> dryRun,
+    Option<bool> yes,
     Func<Invocation, string, RestoreItem?, CancellationToken, Task<string>> replace
 )
 {
@@ -70,6 +72,23 @@ internal sealed class NamedRestore(
         IReadOnlyList<DatabaseInfo> present = await DatabaseCalls.ListAsync(run, cancellation);
         using var scratch = new ScratchDirectory();
         using OpenArchive open = archive.Open(run, given);
+        if (
+            present.FirstOrDefault(each =>
+                GroupNames.Comparer.Equals(each.Name, name ?? run.Database)
+                && each.Phase is DatabasePhase.Creating or DatabasePhase.Restoring
+            ) is
+            { } unfinished
+        )
+        {
+            // The client learns the cluster's ID when it connects.
+            await connection.CallAsync(
+                CallKind.Read,
+                static async (client, cancel) => await client.DescribeAsync(default, cancel),
+                cancellation
+            );
+            open.UnfinishedTarget = (connection.Client.Cluster, unfinished.Id);
+        }
+
         RestoreItem item = await archive.ReadOneAsync(run, open, scratch.PathOf("archived.db"), cancellation);
         item = item with { Name = DatabaseNames.Normalize(name ?? run.Database ?? item.Name) };
         DatabaseInfo? target = Find(present, item);
@@ -180,6 +199,17 @@ internal sealed class NamedRestore(
 
         // The default database comes last, because a repeated restore recognizes the new cluster by it.
         bool keepsDefault = await KeepsDefaultAsync(run, connection, items[^1], cancellation);
+        if (keepsDefault && !run.Typed.GetValue(yes) && !run.Typed.GetValue(dryRun))
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, "the default database has tables, so the cluster isn't new")
+                {
+                    Outcome = Outcome.NotApplied,
+                    Hints = ["add --dry-run to see the plan, or --yes to restore only the other databases"],
+                }
+            );
+        }
+
         foreach (RestoreItem item in await PlanAsync(run, connection, items, present, keepsDefault, cancellation) ?? [])
         {
             // The other databases may have taken hours.
@@ -245,7 +275,7 @@ internal sealed class NamedRestore(
         foreach (RestoreItem item in await archive.ReadAllAsync(run, open, null, directory.PathOf, cancellation))
         {
             directory.Add(item.Name, item.Archived!.Database, item.Archived.Last.Value);
-            directory.Expect(item.Name, item.MaxBytes);
+            directory.Expect(item.Name, item.MaxBytes, item.Archived.State is { IsRestoring: true });
         }
 
         await directory.CompleteAsync(run);

@@ -61,7 +61,7 @@ internal static class RestoreVerb
         };
         archive.AddTo(verb);
         var program = new ProgramRestore(archive, (dryRun, yes, copy, noCopy), ConvertForApplication);
-        var named = new NamedRestore(archive, dryRun, ReplaceAsync);
+        var named = new NamedRestore(archive, dryRun, yes, ReplaceAsync);
         named.AddTo(verb);
         return verbs.With(verb, async (run, cancellation) =>
         {

@@ -59,7 +59,10 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
 
     // A node reports an account of another database as an invalid login.
     private static Failure ExplainLogin(Invocation run, Failure failure) =>
-        failure.Code == FailureCode.Auth && !run.IsDatabaseSelected && !GroupNames.IsDefault(run.SpecifiedDatabase)
+        failure.Code == FailureCode.Auth
+        && !run.IsDatabaseSelected
+        && !GroupNames.IsDefault(run.SpecifiedDatabase)
+        && !failure.Facts.Contains(Connection.NeedsAdministrator, StringComparer.Ordinal)
             ? failure with
             {
                 Facts = failure.Facts.Add(

@@ -31,7 +31,7 @@ internal readonly record struct DatabaseChange(DatabaseChangeKind Kind, string N
                 ?? new DatabaseState(Name, IsRetired: false, MaxBytes) { IsRestoring = true },
             DatabaseChangeKind.EndRestore => state is null ? null : state with { IsRestoring = false },
             DatabaseChangeKind.Resize => state is null ? null : state with { MaxBytes = MaxBytes },
-            _ => new DatabaseState(state?.Name ?? Name, IsRetired: true, state?.MaxBytes ?? 0),
+            _ => state is null ? new DatabaseState(Name, IsRetired: true, 0) : state with { IsRetired = true },
         };
 
     internal string Describe() =>

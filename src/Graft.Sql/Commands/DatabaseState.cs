@@ -12,6 +12,7 @@ internal sealed record DatabaseState(string Name, bool IsRetired, long MaxBytes)
     internal const string RowName = "database";
 
     /// <summary>Whether a restore has created the database, and hasn't finished. This suspends the limit.</summary>
+    /// <remarks>A drop keeps this flag, so that the archived database isn't mistaken for a complete one.</remarks>
     internal bool IsRestoring { get; init; }
 
     /// <summary>The error for a request to a retired database.</summary>
@@ -21,13 +22,17 @@ internal sealed record DatabaseState(string Name, bool IsRetired, long MaxBytes)
     internal static DatabaseState? Parse(string? text) =>
         text?.Split(' ', 3) is [var phase, var limit, var name]
         && long.TryParse(limit, NumberStyles.None, CultureInfo.InvariantCulture, out long maxBytes)
-            ? new DatabaseState(name, phase == "retired", maxBytes) { IsRestoring = phase == "restoring" }
+            ? new DatabaseState(name, phase is "retired" or "abandoned", maxBytes)
+            {
+                IsRestoring = phase is "restoring" or "abandoned",
+            }
             : null;
 
     internal string ToText()
     {
         string phase =
-            IsRetired ? "retired"
+            IsRetired && IsRestoring ? "abandoned"
+            : IsRetired ? "retired"
             : IsRestoring ? "restoring"
             : "open";
         return string.Create(CultureInfo.InvariantCulture, $"{phase} {MaxBytes} {Name}");

@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using Graft.Consensus;
-using Graft.Network;
 
 namespace Graft.Sqlite;
 
@@ -79,10 +78,10 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
                         );
                     }
 
-                    return Describe(id) with
-                    {
-                        Name = name,
-                    };
+                    DatabaseInfo created = Describe(id) with { Name = name };
+                    return !isRestoring || created.Phase is DatabasePhase.Open or DatabasePhase.Restoring
+                        ? created
+                        : throw Unfinished($"The database '{name}' is being created or dropped. Try again later.");
                 case GroupCreationOutcome.NameTaken when host.Find(id) is { IsOpen: true }:
                     throw Exists(name);
                 case GroupCreationOutcome.LimitReached:

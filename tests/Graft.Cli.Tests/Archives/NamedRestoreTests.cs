@@ -104,8 +104,8 @@ public sealed class NamedRestoreTests : IDisposable
             ["default", .. names],
             server
                 .Databases!.All.Select(static each => each.Name)
-                .Order(StringComparer.Ordinal)
                 .OrderBy(static name => name != "default")
+                .ThenBy(static name => name, StringComparer.Ordinal)
         );
         Assert.Equal("D10", await ReadAsync(names[0]));
         foreach (string name in names[1..])
@@ -149,6 +149,7 @@ public sealed class NamedRestoreTests : IDisposable
             StringComparison.Ordinal
         );
         Assert.Equal(names.Length, Directory.GetFiles(_scratch.PathOf("out"), "*.db").Length);
+        await ExpectTextAsync(FailureCode.Findings, "d10: ", ["archive", "verify", .. export[1..^2]]);
     }
 
     [Fact]
@@ -268,6 +269,140 @@ public sealed class NamedRestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task The_target_of_an_unfinished_restore_is_not_mistaken_for_the_data()
+    {
+        await using GraftServer server = await StartAsync("node", _archive);
+        await CreateAsync("shop", "ann");
+        string original = $"an earlier shop has --database-id {Find("shop").Id.Value}";
+        await DropAndBeginRestoreAsync();
+        string[] one = ["restore", _archive, "--database", "shop"];
+        string[] all = ["restore", _archive, "--all", "--to", _scratch.PathOf("all")];
+
+        await ExpectTextAsync(FailureCode.Refused, original, [.. one, "--to", _scratch.PathOf("one.db")]);
+        Assert.False(File.Exists(_scratch.PathOf("one.db")));
+        await ExpectTextAsync(FailureCode.Refused, original, all);
+        await ExpectTextAsync(0, original, [.. all, "--allow-older"]);
+        await ExpectTextAsync(0, original, "archive", "verify", _archive, "--all", "-q");
+        await RunAsync("backup", _scratch.PathOf("backup"), "--all");
+        await ExpectTextAsync(FailureCode.Refused, "may lack data", "restore", _scratch.PathOf("backup"), "--all");
+        await ExpectTextAsync(FailureCode.Refused, "may lack data", "restore", _scratch.PathOf("all"), "--all");
+        await RunAsync([.. one, "--yes"]);
+        await ExpectOwnerAsync("shop", "ann");
+
+        // An operator may clean up before trying again.
+        await DropAndBeginRestoreAsync();
+        await RunAsync("database", "drop", "shop", "--yes");
+        await ExpectTextAsync(FailureCode.Refused, original, one);
+
+        async Task DropAndBeginRestoreAsync()
+        {
+            await RunAsync("database", "drop", "shop", "--yes");
+            Invocation run = GraftProgram.Read(["sql", "--timeout", "4m", .. Login()], new TestTerminal().Terminal);
+            await DatabaseCalls.CreateAsync(run, "shop", 64 << 20, TestContext.Current.CancellationToken, "restore");
+            await ArchiveAsync("shop");
+        }
+    }
+
+    [Fact]
+    public async Task A_creation_that_a_recovery_has_lost_is_neither_selected_nor_verified()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        Epoch recovered = Epoch.First.Next(7);
+        GroupId revived = GroupNames.FirstIdOf(Epoch.First);
+        var lost = new GroupId(revived.Value + 1);
+        var terminal = new TestTerminal();
+        Invocation run = GraftProgram.Read(["sql"], terminal.Terminal);
+        using OpenArchive archive = new ArchiveInput().Open(run, _archive);
+        var first = new DatabaseMarkerName(
+            new(1),
+            DatabaseMarkerName.HashOf("shop"),
+            revived,
+            Epoch.First,
+            IsDrop: false,
+            DateTimeOffset.UnixEpoch,
+            0
+        );
+        DatabaseMarkerName[] markers =
+        [
+            first,
+            first with
+            {
+                IsDrop = true,
+            },
+            first with
+            {
+                Group = lost,
+            },
+            first with
+            {
+                Epoch = recovered,
+            },
+        ];
+        foreach (DatabaseMarkerName marker in markers)
+        {
+            using var writer = new ObjectWriter(marker, archive.Keys);
+            await archive.Store.PutAsync($"{marker}", writer.Complete(), token);
+        }
+
+        var catalog = new ArchivedDatabases(archive, first.Cluster);
+
+        Assert.Equal(revived, (await catalog.SelectAsync(run, "shop", null, null, hasEpoch: false, token)).Group);
+        await Assert.ThrowsAsync<FailureException>(() =>
+            catalog.SelectAsync(run, "shop", null, first.Time, hasEpoch: false, token)
+        );
+
+        // This registry has lost both creations.
+        var main = new RestoredDatabase(null!, catalog.SourceOf(GraftNode.DefaultGroup, null), default, default, false)
+        {
+            Groups = new(),
+            Epoch = recovered,
+        };
+        Assert.Empty(await catalog.ListExistingAsync(run, main, token));
+        Assert.Contains($"select it with --database-id {lost.Value}", terminal.Talk, StringComparison.Ordinal);
+        Assert.Equal(2, (await catalog.ListExistingAsync(run, main with { Epoch = Epoch.First }, token)).Count);
+    }
+
+    [Fact]
+    public async Task A_restore_of_all_databases_adds_none_to_a_cluster_in_use_without_confirmation()
+    {
+        string all = _scratch.PathOf("all");
+        await using GraftServer server = await StartAsync("node", archive: null);
+        await CreateAsync("shop", "ann");
+        await RunAsync("backup", all, "--all");
+        await RunAsync("database", "drop", "shop", "--yes");
+        await FillAsync("default", "live");
+
+        await RunAsync("restore", all, "--all", "--dry-run");
+        await ExpectTextAsync(FailureCode.Refused, "NOT applied", "restore", all, "--all");
+        Assert.Null(server.Databases!.Find("shop"));
+        await ExpectAsync(FailureCode.Incomplete, "restore", all, "--all", "--yes");
+
+        Assert.Equal(("live", "ann"), (await ReadAsync("default"), await ReadAsync("shop")));
+    }
+
+    [Fact]
+    public async Task The_status_of_one_database_asks_an_ordinary_account_for_an_administrator()
+    {
+        await using GraftServer server = await StartAsync("node", archive: null);
+        await RunAsync("database", "create", "shop");
+        await FillAsync("default", "monitor");
+        string file = _scratch.PathOf("token");
+        await File.WriteAllTextAsync(
+            file,
+            (await RunAsync("token", "create", "monitor")).Out,
+            TestContext.Current.CancellationToken
+        );
+
+        TestTerminal denied = await new TestTerminal().ExpectAsync(
+            (int)FailureCode.Auth,
+            ["status", "--database", "shop", "-c", _address, "--token-file", file]
+        );
+
+        Assert.Contains("needs an administrator", denied.Talk, StringComparison.Ordinal);
+        Assert.DoesNotContain("needs an account", denied.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task The_archive_commands_act_on_the_selected_database()
     {
         await using GraftServer server = await StartAsync("node", _archive);
@@ -367,6 +502,18 @@ public sealed class NamedRestoreTests : IDisposable
         await RunAsync("command", $"CREATE TABLE t AS SELECT '{owner}' AS owner", "--database", name);
         await RunAsync("user", "add", owner, "read", "--no-password", "--database", name);
     }
+
+    // Waits until the archive has a database's marker and data, and the registry.
+    private async Task ArchiveAsync(string name)
+    {
+        string marker = $"{Find(name).Id.Value:x16}-*-created-*";
+        await RunAsync("archive", "snapshot", "--database", name);
+        await RunAsync("archive", "snapshot", "--database", "default");
+        await Poll.UntilAsync(() => Directory.GetFiles(_archive, marker, SearchOption.AllDirectories).Length > 0);
+    }
+
+    private async Task ExpectTextAsync(FailureCode code, string text, params string[] typed) =>
+        Assert.Contains(text, (await ExpectAsync(code, typed)).Talk, StringComparison.Ordinal);
 
     private async Task<string> ReadAsync(string name) =>
         (await RunAsync("query", "SELECT owner FROM t", "--csv", "--no-header", "--database", name)).Out.Trim();
