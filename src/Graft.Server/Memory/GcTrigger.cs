@@ -69,7 +69,7 @@ internal sealed class GcTrigger(TimeProvider time, Action<bool> collect, Func<lo
         collect(false);
     }
 
-    /// <summary>Also returns memory after a burst of other work, at a time when the pause delays few requests.</summary>
+    /// <summary>Also returns memory after a burst of other work, when the pause delays few requests.</summary>
     internal QuietWatch ReturnWhenQuiet(Func<bool> isWanted) =>
         new(
             time,

@@ -26,7 +26,7 @@ internal sealed class NodeBudgets(SqliteMemory? memory)
     internal TransactionSlots Transactions { get; } = new();
 
     /// <summary>Limits the named databases' concurrent snapshots. Each needs a thread and a page cache.</summary>
-    /// <remarks>A waiting snapshot keeps its journal from being folded, so small ones don't wait for large ones.</remarks>
+    /// <remarks>A waiting snapshot delays its journal's folds, so small ones don't wait for large ones.</remarks>
     internal SemaphoreSlim SnapshotSlots(long bytes) => _snapshots[bytes <= SmallSnapshotBytesMax ? 0 : 1];
 
     /// <summary>Lets one database at a time change its engine, because that copies the database.</summary>
