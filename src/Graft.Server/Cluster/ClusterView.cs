@@ -73,6 +73,8 @@ internal sealed class ClusterView
 
     internal IEnumerable<HostedDatabase> NamedDatabases => Databases?.All.Where(static each => !each.IsDefault) ?? [];
 
+    private string AddressText => field ??= Address.ToString();
+
     /// <summary>The archive for this node's writes, or null if archiving is off.</summary>
     internal NodeArchive? Archive { get; init; }
 
@@ -101,7 +103,7 @@ internal sealed class ClusterView
     internal void SetIndex(RequestContext exchange, LogIndex index) =>
         exchange.SetHeader(DatabaseIndex.Header, new DatabaseIndex(NamedGroup, index).ToString());
 
-    internal void SetServedBy(RequestContext exchange) => exchange.SetHeader("X-RQLITE-SERVED-BY", Address.ToString());
+    internal void SetServedBy(RequestContext exchange) => exchange.SetHeader("X-RQLITE-SERVED-BY", AddressText);
 
     /// <summary>
     /// Redirects the client to the leader if the request asks for that and this node isn't the leader.
