@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Profiles a node under load, and generates the profiles that are used to precompile the graft command:
 #   eng/profile/record.sh
-# Run this after large changes to the write or read path. An outdated profile is harmless: missing methods are skipped.
+# Run this after large changes to the write or read path. An outdated profile works, but reduces throughput.
 set -euo pipefail
 
 # shellcheck source=eng/common.sh
