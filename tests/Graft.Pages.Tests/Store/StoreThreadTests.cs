@@ -116,7 +116,7 @@ public sealed class StoreThreadTests
         using PagePin pin = store.Pin(PinKind.Protected);
         for (ulong version = 1; version <= 300; version++)
         {
-            store.File(0).Modify(1).Fill((byte)version);
+            store.File(0).Modify(1).Fill((byte)(1 + (version % 255)));
             store.Commit(new LogIndex(version), [], []);
         }
 
