@@ -39,8 +39,19 @@ internal static class ApplicationDatabase
             throw;
         }
 
-        async Task<bool> HasApplicationAsync() =>
-            await FindApplicationAsync(root, run.Timeout, cancellation) is not null;
+        async Task<bool> HasApplicationAsync()
+        {
+            try
+            {
+                await using var connection = new Connection(root);
+                return await ProgramTarget.ExistsAsync(root, connection, cancellation);
+            }
+            catch (FailureException denied) when (isNamed && denied.Failure.Code == FailureCode.Auth)
+            {
+                // The error of the first login names the database.
+                return false;
+            }
+        }
     }
 
     /// <summary>Returns the application's name, or null if the first node that responds runs none.</summary>
