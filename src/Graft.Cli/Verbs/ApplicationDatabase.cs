@@ -46,9 +46,9 @@ internal static class ApplicationDatabase
                 await using var connection = new Connection(root);
                 return await ProgramTarget.ExistsAsync(root, connection, cancellation);
             }
-            catch (FailureException denied) when (isNamed && denied.Failure.Code == FailureCode.Auth)
+            catch (FailureException) when (isNamed)
             {
-                // The error of the first login names the database.
+                // An embedded node serves no HTTP. The first error names the database.
                 return false;
             }
         }
