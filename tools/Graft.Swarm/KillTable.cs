@@ -24,7 +24,7 @@ internal sealed partial class KillTable
     {
         _arguments = arguments;
         _root = root;
-        _artifacts = Path.Combine(Path.GetTempPath(), $"graft-kill-table-{Environment.ProcessId}");
+        _artifacts = Path.Combine(root, "artifacts", "kill-table");
     }
 
     internal static int Run(Arguments arguments)
@@ -68,18 +68,8 @@ internal sealed partial class KillTable
 
     private int Try(Bug[] bugs)
     {
-        try
-        {
-            Console.Error.WriteLine("building with all planted bugs");
-            return Build() ? HuntAll(bugs) : 2;
-        }
-        finally
-        {
-            if (Directory.Exists(_artifacts))
-            {
-                Directory.Delete(_artifacts, recursive: true);
-            }
-        }
+        Console.Error.WriteLine("building with all planted bugs");
+        return Build() ? HuntAll(bugs) : 2;
     }
 
     private int HuntAll(Bug[] bugs)
@@ -138,6 +128,7 @@ internal sealed partial class KillTable
             "quiet",
             "-p:PlantedBug=any",
             "-p:RunAnalyzers=false",
+            "-p:EnableSourceLink=false",
             "-p:EnforceCodeStyleInBuild=false",
             "-p:GenerateDocumentationFile=false"
         );
@@ -153,7 +144,7 @@ internal sealed partial class KillTable
 
     private (string Row, bool IsFound) Hunt(Bug bug, int jobs)
     {
-        string configuration = Path.Combine(_artifacts, $"{bug.Name}.json");
+        string configuration = Path.Combine(_artifacts, $"{bug.Project}.{bug.Name}.json");
         File.WriteAllText(configuration, Plant(File.ReadAllText($"{Program}.runtimeconfig.json"), bug));
 
         // Time budgets depend on the machine. With a seed budget, omit the default time budget so that results are the
