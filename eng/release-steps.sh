@@ -42,20 +42,24 @@ projects_step long-soaks 'ADO.NET, locks and jobs' Data Coordination
 # shellcheck disable=SC2086 # Split into project names.
 step long-other-projects 'The remaining in-process tests' ./test --long ${others/ Graft.EndToEnd.Tests / }
 
+# With the hang limit of --long, a step would reach its deadline before a hung test reported what it was waiting for.
+hang_limit=GRAFT_TEST_TIMEOUT_MINUTES=${GRAFT_TEST_TIMEOUT_MINUTES:-25}
+
 # Like a whole tier, these test the executable that Graft ships.
 end_to_end_step() {
-  step "$1" "$2" eng/with-shipped.sh ./test --long EndToEnd "${@:3}"
+  step "$1" "$2" env "$hang_limit" eng/with-shipped.sh ./test --long EndToEnd "${@:3}"
 }
 large=('*.LargeWriteTests' '*.LargeDatabaseTests')
 deployed=('*.ApplicationTests' '*.PodTests' '*.ManyGroupsTests')
 end_to_end_step long-large 'Large databases and transactions' --filter-class "${large[@]}"
 end_to_end_step long-deployments 'Real applications, pods and many groups' --filter-class "${deployed[@]}"
-end_to_end_step long-packages 'The packages, the image and Native AOT' --filter-trait Job=Packages
+end_to_end_step long-packages 'The packages, the image and Native AOT' \
+  --filter-trait Job=Packages --max-threads "$(getconf _NPROCESSORS_ONLN)"
 end_to_end_step long-other-processes 'The remaining end-to-end tests' \
   --filter-not-trait Job=Packages --filter-not-class "${large[@]}" "${deployed[@]}"
 while read -r release; do
   step "long-from-$release" 'An upgrade from an older release' \
-    env "GRAFT_RELEASED=$release" ./test --long EndToEnd --filter-trait Uses=Release
+    env "$hang_limit" "GRAFT_RELEASED=$release" ./test --long EndToEnd --filter-trait Uses=Release
 done < <(sed '$d' tests/Releases/commits.txt)
 step long-specification "A sample of EF Core's specification" ./specification --sample
 step long-overload 'The quick tests with too little CPU' env GRAFT_TEST_TIMEOUT_MINUTES=20 ./test --overload
