@@ -127,13 +127,14 @@ internal sealed class ArchiveRestore
         }
     }
 
-    /// <summary>Returns the part of an application's data that the flags select.</summary>
+    /// <summary>Returns the part of an application's data that the user has selected.</summary>
     internal TreeSelection ReadSelection(Invocation run) =>
         (run.DatabaseFlag, run.Typed.GetValue(_files)) switch
         {
             ({ }, { }) => throw Failure.Usage($"--database and {_files.Name} can't be used together"),
             ("", _) or (_, "") => throw Failure.Usage($"--database and {_files.Name} need a name"),
-            var (database, root) => new TreeSelection(database, root?.TrimEnd('/')),
+            (_, { } root) => new TreeSelection(null, root.TrimEnd('/')),
+            _ => new TreeSelection(run.SpecifiedDatabase, null),
         };
 
     /// <summary>Whether to restore to a file only, leaving the cluster unchanged.</summary>

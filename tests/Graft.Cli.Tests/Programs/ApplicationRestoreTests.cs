@@ -139,6 +139,35 @@ public sealed class ApplicationRestoreTests
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task A_restore_replaces_only_the_database_that_the_variable_selects()
+    {
+        DirectoryInfo archive = Directory.CreateTempSubdirectory("graft-archive-");
+        try
+        {
+            await using ApplicationServer node = await ApplicationServer.StartAsync(
+                options => options.Archive = archive.FullName,
+                "shop.db",
+                "cart.db"
+            );
+            node.WriteDatabase("in/shop.db", Shop);
+            node.WriteDatabase("in/cart.db", Shop);
+            await node.RestoreAsync(node.PathOf("in"));
+            await node.RunAsync("archive", "snapshot");
+            var terminal = new TestTerminal { Variables = { ["GRAFT_DATABASE"] = "shop.db" } };
+            string[] typed = ["restore", archive.FullName, "--yes", "--no-safety-copy", "-c", $"{node.Server.Address}"];
+
+            await terminal.ExpectAsync(0, typed);
+
+            Assert.StartsWith("restored shop.db from", terminal.Out, StringComparison.Ordinal);
+        }
+        finally
+        {
+            archive.Delete(recursive: true);
+        }
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task An_interrupted_restore_is_no_restore_point_until_it_is_repeated()
     {
         DirectoryInfo archive = Directory.CreateTempSubdirectory("graft-archive-");
