@@ -24,7 +24,8 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
     private const string PathPrefix = "/dev/";
 
     // "database=" in base64. Its nine bytes fill whole groups, so the rest can be decoded separately.
-    private const string LoginPrefix = "Basic ZGF0YWJhc2U9";
+    private const string LoginPrefix = "ZGF0YWJhc2U9";
+    private const string Scheme = "Basic ";
 
     internal bool IsDefault => DatabaseNames.IsDefault(Name) && (Id is null || Id == GraftNode.DefaultGroup);
 
@@ -66,18 +67,22 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
     /// <remarks>gorqlite and pyrqlite send neither the path nor the parameters of their URL.</remarks>
     internal static void RemoveLoginPrefix(HttpRequest request)
     {
-        if (request.Headers.Authorization is not [{ } text] || !text.StartsWith(LoginPrefix, StringComparison.Ordinal))
+        ReadOnlySpan<char> text =
+            request.Headers.Authorization is [{ } value] && value.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+                ? value.AsSpan(Scheme.Length).TrimStart()
+                : default;
+        if (!text.StartsWith(LoginPrefix, StringComparison.Ordinal))
         {
             return;
         }
 
-        string encoded = text[LoginPrefix.Length..];
+        ReadOnlySpan<char> encoded = text[LoginPrefix.Length..];
         byte[] login = new byte[encoded.Length];
-        int count = Convert.TryFromBase64String(encoded, login, out int written) ? written : 0;
+        int count = Convert.TryFromBase64Chars(encoded, login, out int written) ? written : 0;
         int end = login.AsSpan(0, count).IndexOfAny((byte)',', (byte)':');
         request.Headers.Append(Header, end > 0 ? Uri.EscapeDataString(Encoding.UTF8.GetString(login, 0, end)) : "/");
         int start = end >= 0 && login[end] == ',' ? end + 1 : count;
-        request.Headers.Authorization = $"Basic {Convert.ToBase64String(login, start, count - start)}";
+        request.Headers.Authorization = Scheme + Convert.ToBase64String(login, start, count - start);
     }
 
     /// <summary>Returns whether a selector's value is anything but a name of the default database.</summary>

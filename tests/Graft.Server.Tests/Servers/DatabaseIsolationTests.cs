@@ -333,6 +333,20 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
         Assert.Matches(expected, response);
     }
 
+    [Theory]
+    [InlineData("basic ")]
+    [InlineData("Basic  ")]
+    public async Task A_username_selects_the_database_with_any_spelling_of_the_scheme(string scheme)
+    {
+        await using SqliteServer open = await SqliteServer.StartAsync();
+        Assert.Matches("^200", await open.Client.PostAsync("/v1/namespaces/shop/create"));
+        (string, string) login = ("Authorization", scheme + Convert.ToBase64String("database=blog:"u8));
+
+        string response = await open.Client.AskAsync(HttpMethod.Get, Select, headers: login);
+
+        Assert.Matches("^404 .*blog", response);
+    }
+
     [Fact]
     public async Task Without_a_secret_an_account_in_any_database_turns_logins_on_for_all()
     {
