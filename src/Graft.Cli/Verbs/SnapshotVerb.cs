@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Graft.Cli;
 
 /// <summary><c>graft snapshot</c>.</summary>
@@ -28,9 +26,7 @@ internal static class SnapshotVerb
 
                     using (response)
                     {
-                        string? index = response.Headers.TryGetValues("X-Graft-Index", out IEnumerable<string>? values)
-                            ? values.First().Split('.')[^1]
-                            : null;
+                        ulong? index = NodeHttp.IndexOf(response);
                         await run.Terminal.Out.WriteAsync(
                             run.IsJson ? JsonText.OfKind("Snapshot", json =>
                                 {
@@ -38,12 +34,11 @@ internal static class SnapshotVerb
                                     json.WriteBoolean("taken", index is not null);
                                     if (index is not null)
                                     {
-                                        json.WriteNumber("index", ulong.Parse(index, CultureInfo.InvariantCulture));
+                                        json.WriteNumber("index", index.Value);
                                     }
                                 })
                             : index is null ? $"{http.Node} already has an up-to-date snapshot\n"
-                            : $"{http.Node} has a snapshot at index "
-                                + $"{Words.Number(ulong.Parse(index, CultureInfo.InvariantCulture))}\n"
+                            : $"{http.Node} has a snapshot at index {Words.Number(index.Value)}\n"
                         );
                         await GroupLabels.ReportOmittedAsync(run, http.Node, cancellation);
                         return 0;

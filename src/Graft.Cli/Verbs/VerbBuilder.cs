@@ -34,15 +34,6 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
         });
 
     /// <summary>
-    /// Attaches a read-only action that connects to the cluster. The connections are left to close at process exit,
-    /// which is faster than closing each one.
-    /// </summary>
-    internal GraftVerb CallingReadOnly(
-        GraftVerb verb,
-        Func<Invocation, Connection, CancellationToken, Task<int>> run
-    ) => With(verb, (invocation, cancellation) => run(invocation, new Connection(invocation), cancellation));
-
-    /// <summary>
     /// Creates an invocation for tab completion from a partial command line, without prompting for a password.
     /// </summary>
     internal Invocation RunOf(ParseResult typed) => new(typed, globals, terminal with { IsInputTerminal = false });

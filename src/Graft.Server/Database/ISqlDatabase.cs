@@ -58,12 +58,6 @@ internal interface ISqlDatabase
     /// </summary>
     SqlTransaction? FindTransaction(ulong id, string asker, string? user) => null;
 
-    /// <summary>
-    /// This node's statistics of open and finished transactions, filtered so that any authenticated user may see them.
-    /// Null if the database has no interactive transactions.
-    /// </summary>
-    TransactionCounts? SharedTransactions => null;
-
     /// <summary>Runs a query on this node. See <see cref="SqliteDatabase.QueryWithinAsync"/>.</summary>
     ValueTask<SqlRead> QueryAsync(
         SqlQuery query,

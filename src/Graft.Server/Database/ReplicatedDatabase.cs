@@ -52,8 +52,6 @@ internal sealed class ReplicatedDatabase(SqliteDatabase database, UnconfirmedRes
     public SqlTransaction? FindTransaction(ulong id, string asker, string? user) =>
         database.FindTransaction(id, asker, user);
 
-    public TransactionCounts? SharedTransactions => ConflictStatsFilter.ForAllUsers(database.Machine);
-
     public ValueTask<SqlRead> QueryAsync(
         SqlQuery query,
         Func<int> answerBytesMax,

@@ -15,8 +15,6 @@ internal sealed class RoutedDatabase(ISqlDatabase own, ApplicationRouter router,
 
     public UnconfirmedResults? Unconfirmed => own.Unconfirmed;
 
-    public TransactionCounts? SharedTransactions => own.SharedTransactions;
-
     public ISqlDatabase Named(string? database) => database is null ? this : new RoutedDatabase(own, router, database);
 
     public ValueTask<GraftGroup?> FindOtherGroupAsync(TimeSpan timeout, CancellationToken cancellation) =>

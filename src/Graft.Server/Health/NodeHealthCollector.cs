@@ -138,7 +138,7 @@ internal sealed class NodeHealthCollector : IDisposable
     internal async ValueTask<NodeVitals> ReadAsync()
     {
         GroupStatus status = await _cluster.Group.StatusAsync();
-        NodeVitals vitals = Describe(status, Database.Machine, Database.SharedTransactions) with
+        NodeVitals vitals = Describe(status, Database.Machine) with
         {
             Repair = _cluster.Node.Runtime.DescribeRepairs(),
             BackupAt = _backups.At,
@@ -160,8 +160,7 @@ internal sealed class NodeHealthCollector : IDisposable
 
         HostedDatabase database = _cluster.Databases?.Find(group)
             ?? throw new RejectedException(RejectReason.NoSuchGroup, $"This node doesn't host the database {group}.");
-        TransactionCounts? transactions = ConflictStatsFilter.ForAllUsers(database.Machine);
-        NodeVitals vitals = Describe(await database.Group.StatusAsync(), database.Machine, transactions) with
+        NodeVitals vitals = Describe(await database.Group.StatusAsync(), database.Machine) with
         {
             BackupAt = _named.BackupsOf(database).At,
             BlockingWork = database.Machine.Activity.FindBlockingWork() ?? "",
@@ -170,8 +169,9 @@ internal sealed class NodeHealthCollector : IDisposable
         return DatabaseRules.MaxBytes.Set(vitals, database.Machine.State?.MaxBytes);
     }
 
-    private NodeVitals Describe(GroupStatus status, SqliteStateMachine? machine, TransactionCounts? transactions)
+    private NodeVitals Describe(GroupStatus status, SqliteStateMachine? machine)
     {
+        TransactionCounts? transactions = machine is null ? null : ConflictStatsFilter.ForAllUsers(machine);
         (TimeSpan window, long commits, TimeSpan? median, TimeSpan? slow) = _commits.Sum();
         var vitals = new NodeVitals
         {
