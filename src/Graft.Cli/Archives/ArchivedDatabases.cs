@@ -113,7 +113,7 @@ internal sealed class ArchivedDatabases(OpenArchive archive, ClusterId cluster)
     }
 
     /// <summary>Selects the creation with an ID, or else the last one that had a name by a given time.</summary>
-    /// <exception cref="FailureException">There is no such creation, or a recovery makes it ambiguous.</exception>
+    /// <exception cref="FailureException">No creation matches, or a recovery makes the name ambiguous.</exception>
     internal async Task<GroupSource> SelectAsync(
         Invocation run,
         string? name,

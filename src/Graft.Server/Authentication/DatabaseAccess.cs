@@ -59,7 +59,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
     internal ValueTask CatchUpAsync(TimeSpan timeout, CancellationToken cancellation) =>
         host?.CatchUpAsync(timeout, cancellation) ?? ValueTask.CompletedTask;
 
-    /// <summary>Returns whether the cluster has a named database. Only a negative answer needs a quorum.</summary>
+    /// <summary>Returns whether the cluster has a named database. Only a negative result needs a quorum.</summary>
     /// <exception cref="OverloadedException">The lookup timed out.</exception>
     internal async ValueTask<bool> HasNamedAsync(TimeSpan timeout, CancellationToken cancellation)
     {

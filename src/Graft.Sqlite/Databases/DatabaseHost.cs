@@ -205,7 +205,7 @@ internal sealed class DatabaseHost : IAsyncDisposable
 
     /// <summary>Finds a database for a client, and waits until it is open.</summary>
     /// <returns>Null if the database definitely doesn't exist, or is being dropped.</returns>
-    /// <exception cref="GraftException">This node couldn't tell in time.</exception>
+    /// <exception cref="GraftException">The lookup failed, or the database didn't open in time.</exception>
     internal ValueTask<HostedDatabase?> ResolveAsync(string name, TimeSpan timeout, CancellationToken cancellation) =>
         ResolveAsync(() => Find(name), isDoubted: false, timeout, cancellation);
 

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Sqlite;
 
-/// <summary>A database as one node sees it. <paramref name="MaxBytes"/> is zero if there is no limit.</summary>
+/// <summary>A database as one node sees it. <paramref name="MaxBytes"/> is zero for an unlimited size.</summary>
 internal sealed record DatabaseInfo(
     string Name,
     GroupId Id,

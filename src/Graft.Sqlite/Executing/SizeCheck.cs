@@ -40,7 +40,7 @@ internal sealed class SizeCheck(WriterSession session, SizeLimit limit, ReadOnly
         return AnnouncedBytes(command) / UploadFactor > limit.State.MaxBytes ? throw Exceeded(limit) : null;
     }
 
-    /// <summary>Makes room for the row changes. Call after the statements have run.</summary>
+    /// <summary>Frees space for the row changes. Call after the statements have run.</summary>
     internal void EndStatements()
     {
         limit.Lift();

@@ -12,7 +12,7 @@ internal static class BackupRules
         "[Make a backup](backup.md)."
     );
 
-    /// <summary>The named database that has gone without a backup for the longest time.</summary>
+    /// <summary>The named database whose last backup, or else whose creation, is the oldest.</summary>
     internal static readonly Fact OldestDatabase = new("backup-oldest-database");
 
     /// <summary>The time since that database's last backup, or else since its creation.</summary>

@@ -193,7 +193,7 @@ internal static class DatabasesCommand
         );
         canceled.EnsureSuccessStatusCode();
         await endless.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await PrintAsync($"slowest write beside a write of {duration.TotalSeconds} s: {slowest:0} ms");
+        await PrintAsync($"slowest write during a write of {duration.TotalSeconds} s: {slowest:0} ms");
     }
 
     private static async Task<double> MeasureTransactionsAsync(
