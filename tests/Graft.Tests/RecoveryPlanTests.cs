@@ -64,6 +64,11 @@ public sealed class RecoveryPlanTests
             world.Others = static (_, _) => new TestMachine();
             await AssertWritableAsync(world, "a", GraftNode.DefaultGroup);
             Assert.Null(world.Nodes["a"].Group(Other).Leader);
+            Assert.Contains((await world.Leader.Health.SampleAsync()).Health.Conditions, static each =>
+                each.Kind == GroupRules.Leaderless
+            );
+            Assert.Null(ServingRules.FindObstacle(await world.Nodes["a"].StatusAsync()));
+            Assert.Null(ServingRules.FindObstacle(await world.Nodes["b"].StatusAsync()));
         });
 
     [Fact]
@@ -81,6 +86,38 @@ public sealed class RecoveryPlanTests
             Assert.Empty(plan.Warnings);
             Assert.Equal(2, plan.Space.Count(static each => each.NeededBytes is > 100_000 and < 200_000));
             Assert.NotNull((plan.Space[0] with { FreeBytes = 90_000 }).Warning);
+        });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_survivor_that_missed_the_creation_of_a_group_becomes_its_voter(bool recoversAllGroups) =>
+        MemoryCluster.Play(async world =>
+        {
+            world.Others = static (_, _) => new TestMachine();
+            await world.StartThreeAsync();
+            await world.StopAsync("b");
+            GraftGroup group = await world.Nodes["a"].CreateGroupAsync(Other, cancellation: Token);
+            await group.WriteAsync("x"u8.ToArray(), cancellation: Token);
+            await world.StopAsync("c");
+            await world.StopAsync("a");
+
+            if (recoversAllGroups)
+            {
+                Plan(world).Apply();
+            }
+            else
+            {
+                // The other group keeps its members, and needs the vote of the survivor that lacks it.
+                var options = new RecoveryOptions { Groups = [GraftNode.DefaultGroup] };
+                ClusterRecovery.Follow(
+                    world.Disks["b"],
+                    ClusterRecovery.Recover(world.Disks["a"], ClusterRecovery.Inspect(world.Disks["b"]), options)
+                );
+            }
+
+            await AssertWritableAsync(world, "b", Other);
+            Assert.True(world.Nodes["a"].Group(Other).Members.IsVoter(world.Nodes["b"].Id));
         });
 
     private static async Task StartAsync(MemoryCluster world, Func<string, bool>? hostsOther = null)

@@ -191,8 +191,14 @@ internal sealed class GroupCatalog(bool mayLack, IEnumerable<GroupId> logged)
         }
     }
 
-    private Membership? MembersOf(GroupId id) =>
-        _created.TryGetValue(id, out (Membership Members, LogIndex) row) ? row.Members : null;
+    /// <summary>Returns a group's initial members, or null if the group is unknown or was deleted.</summary>
+    internal Membership? MembersOf(GroupId id)
+    {
+        lock (_gate)
+        {
+            return _created.TryGetValue(id, out (Membership Members, LogIndex) row) ? row.Members : null;
+        }
+    }
 
     /// <summary>Records which groups the log may have contained.</summary>
     /// <returns>The groups that were wrongly presumed lost, with their initial members if known.</returns>

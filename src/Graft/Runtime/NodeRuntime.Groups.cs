@@ -86,15 +86,15 @@ internal sealed partial class NodeRuntime
         : id != GroupRegistry.First && Find(GroupRegistry.First) is { HasReplayed: false } ? null
         : FindOrCreate(id);
 
-    /// <summary>Whether this node leads the default group, and can't find a named group since a recovery.</summary>
+    /// <summary>Whether this node leads the default group, and can't find another group since a recovery.</summary>
     internal bool IsMissingSinceRecovery(GroupActor group) =>
         group.View.Membership.Members.IsEmpty
         && PredatesRecovery(group.Id)
         && Find(GroupRegistry.First) is { View.Role: Role.Leader };
 
-    // A recovery replaces the members of all named groups, so a survivor that lacks one must join it (G12).
+    // A recovery may have replaced the initial members, so a survivor that lacks the group must join it (G12).
     private bool PredatesRecovery(GroupId id) =>
-        Registry.Find(id)?.Members.Epoch.Number < Find(GroupRegistry.First)?.Epoch.Number;
+        _catalog.MembersOf(id)?.Epoch.Number < Find(GroupRegistry.First)?.Epoch.Number;
 
     // Called whenever the log or a snapshot records a group, and so at every start, because a node that was offline
     // when the group was created must still start the group.
