@@ -245,6 +245,32 @@ public sealed class NamedGroupTests
         });
 
     [Fact]
+    public void A_removal_that_misses_the_first_creation_fails_the_health_check_until_it_is_repeated() =>
+        Play(async world =>
+        {
+            GraftNode node = world.Nodes["a"];
+            NodeId removed = (await world.StartAsync("d", "a")).Id;
+            var request = new MembersRequest(MembershipChange.None.Remove(removed));
+            Assert.False(await node.Members.MayHaveNamedGroupsAsync(default, Token));
+            GroupId id = await CreateAsync(node, "shop");
+
+            await node.Group().Roster.ChangeAsync(request, default, Token);
+
+            Assert.True(await IsReportedAsync());
+            await node.Members.ChangeAsync(request, default, Token);
+            Assert.False(await IsReportedAsync());
+            Assert.False(node.Group(id).Members.Contains(removed));
+
+            async Task<bool> IsReportedAsync()
+            {
+                await world.World.DelayAsync(TimeSpan.FromSeconds(15));
+                return (await node.Health.SampleAsync()).Health.Conditions.Any(static each =>
+                    each.Kind == GroupRules.Voters && each.State == ConditionState.Failing
+                );
+            }
+        });
+
+    [Fact]
     public void A_new_group_lists_the_addresses_of_its_members_at_once() =>
         Play(async world =>
         {
