@@ -32,8 +32,27 @@ internal static class StatementErrors
         code == ResultCode.Full && session.Temporary.IsUsed && traits.HasFlag(StatementTraits.WritesTemporary)
             ? SqlErrors.TemporarySpaceExceeded(error, TemporarySchema.BytesMax)
         : code == ResultCode.Full && !session.Vfs.SawFailure && session.Limits.Size is { IsOn: true } size
-            ? DatabaseErrors.Full(size.State)
+            ? (
+                HasExhaustedCounter(session)
+                    ? DatabaseErrors.FullOrExhausted(size.State)
+                    : DatabaseErrors.Full(size.State)
+            )
         : error;
+
+    // SQLite reports an exhausted AUTOINCREMENT exactly as it reports max_page_count (OP_NewRowid in vdbe.c).
+    private static bool HasExhaustedCounter(WriterSession session)
+    {
+        try
+        {
+            return session.Connection.Scalar("SELECT 1 FROM main.sqlite_sequence WHERE seq=9223372036854775807")
+                is not null;
+        }
+        catch (SqliteException missing) when (ErrorClass.IsResult(missing.Code, session.Vfs.SawFailure))
+        {
+            // No table has AUTOINCREMENT.
+            return false;
+        }
+    }
 
     // SQLite's error contains the text of an unnamed CHECK constraint, or the name of an expression index
     // (sqlite3UniqueConstraint in insert.c). Hide both from an account that has write but not read permission on the

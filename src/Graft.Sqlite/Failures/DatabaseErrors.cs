@@ -13,4 +13,9 @@ internal static class DatabaseErrors
         $"database or disk is full: the database '{state.Name}' would exceed its max-size of "
         + $"{DiskUsage.Format(state.MaxBytes)}; delete data, or have an administrator run: "
         + $"graft configuration set max-size=SIZE --database {state.Name}";
+
+    internal static string FullOrExhausted(DatabaseState state) =>
+        "database or disk is full: either the statement inserts into an AUTOINCREMENT table whose counter in "
+        + $"sqlite_sequence has reached the largest rowid, or the database '{state.Name}' would exceed its max-size of "
+        + $"{DiskUsage.Format(state.MaxBytes)}; lower that counter, or delete data";
 }

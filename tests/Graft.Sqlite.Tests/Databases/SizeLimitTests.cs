@@ -90,6 +90,30 @@ public sealed class SizeLimitTests
         });
 
     [Fact]
+    public void An_exhausted_AUTOINCREMENT_is_not_blamed_on_the_limit_alone() =>
+        Play(static async cluster =>
+        {
+            const string Next = "INSERT INTO u VALUES (NULL)";
+            SqliteDatabase shop = await OpenAsync(cluster);
+            Assert.Null(await WriteAsync(shop, $"CREATE TABLE u(id INTEGER PRIMARY KEY AUTOINCREMENT); {Next}"));
+            AssertFull(await WriteAsync(shop, $"INSERT INTO t {Endless}"));
+            Assert.Null(await WriteAsync(shop, "UPDATE sqlite_sequence SET seq=9223372036854775807"));
+
+            SqlFailure?[] failures =
+            [
+                await WriteAsync(shop, Next),
+                await TransactAsync(shop, takesLock: false, Next),
+                await TransactAsync(shop, takesLock: true, Next),
+            ];
+
+            Assert.All(failures, static failure =>
+            {
+                Assert.Equal(ResultCode.Full, failure?.Code);
+                Assert.Contains("AUTOINCREMENT", failure?.Message, StringComparison.Ordinal);
+            });
+        });
+
+    [Fact]
     public void A_database_above_its_limit_accepts_what_does_not_grow_it_and_administration() =>
         Play(static async cluster =>
         {
