@@ -60,6 +60,34 @@ public sealed class NamedRecoveryTests : IDisposable
         Assert.DoesNotContain("database-unregistered", await DiagnoseAsync(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Log_inspect_lists_the_databases_that_it_omits_and_reads_them_by_ID()
+    {
+        string shop = $"{GroupNames.FirstIdOf(Epoch.First)}";
+        TestTerminal running;
+        await using (await StartAsync("a"))
+        {
+            await CreateAsync("shop", "CREATE TABLE pears(a)");
+            running = await new TestTerminal().ExpectAsync(0, "log", "inspect", "-c", _address);
+            Assert.Contains(
+                "pears",
+                await RunAsync(0, "log", "inspect", "--json", "--group", shop),
+                StringComparison.Ordinal
+            );
+        }
+
+        string[] inspect = ["log", "inspect", _scratch.PathOf("a"), "--json"];
+        TestTerminal usual = await new TestTerminal().ExpectAsync(0, inspect);
+        TestTerminal named = await new TestTerminal().ExpectAsync(0, [.. inspect, "--group", shop]);
+
+        Assert.Contains("omits: shop", running.Talk, StringComparison.Ordinal);
+        Assert.Contains($"omits: {shop}", usual.Talk, StringComparison.Ordinal);
+        Assert.DoesNotContain("pears", usual.Out, StringComparison.Ordinal);
+        Assert.Contains("pears", named.Out, StringComparison.Ordinal);
+        Assert.Empty(named.Error);
+        await new TestTerminal().ExpectAsync((int)FailureCode.Refused, [.. inspect, "--group", "7"]);
+    }
+
     // A single node always has a warning, so the exit code doesn't depend on the machine's health.
     private Task<string> DiagnoseAsync() => RunAsync(FailureCode.Findings, "doctor", "--strict", "--json");
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Graft.Consensus;
+using Graft.Sqlite;
 using Graft.Storage;
 
 namespace Graft.Cli;
@@ -42,6 +43,9 @@ internal static class LogVerb
             Arity = ArgumentArity.ZeroOrOne,
         };
 
+    private static GroupOption LogGroupOption() =>
+        new("--group", "The ID of the Raft group or named database, such as 101 or g101 (default 1)");
+
     private static GraftVerb Inspect(VerbBuilder verbs)
     {
         Argument<string?> directory = OptionalDirectory();
@@ -60,10 +64,11 @@ internal static class LogVerb
         {
             Description = "Show only which node the log belongs to, and the range of entries",
         };
+        GroupOption groupOption = LogGroupOption();
         var verb = new GraftVerb("inspect", "List log entries")
         {
             Arguments = { directory },
-            Options = { from, to, grep, summary },
+            Options = { from, to, grep, summary, groupOption },
             Examples =
             [
                 "graft log inspect",
@@ -77,13 +82,15 @@ internal static class LogVerb
             LogIndex? first = EntryNumber.Read(run.Typed.GetValue(from), "--from");
             LogIndex? last = EntryNumber.Read(run.Typed.GetValue(to), "--to");
             string? text = run.Typed.GetValue(grep);
+            GroupId? selected = groupOption.Read(run);
             if (run.Typed.GetValue(directory) is not { } path)
             {
+                run = ForRunningNode(run, selected, $"graft log inspect DIRECTORY --group {selected}");
                 return await PeerLog.InspectAsync(run, first, last, text, run.Typed.GetValue(summary), cancellation);
             }
 
             (DirectoryListing identity, RecoveredGroup group) = DataDirectory.Read(path, disk =>
-                (LogTools.Describe(disk), GroupOf(run, LogTools.Verify(disk)))
+                (LogTools.Describe(disk), SelectGroup(run, LogTools.Verify(disk), selected))
             );
             ulong start = Math.Max(
                 group.Start.At.Index.Value + 1,
@@ -138,6 +145,7 @@ internal static class LogVerb
                 run.Inform(
                     $"{Words.Count(entries.Count, "entry").Replace("entrys", "entries", StringComparison.Ordinal)}; "
                         + $"to see an entry in full, run: graft log show {path} INDEX"
+                        + (selected is null ? "" : $" --group {selected}")
                 );
             }
 
@@ -166,22 +174,14 @@ internal static class LogVerb
             string[] typed = run.Typed.GetValue(arguments)!;
             LogIndex entryIndex = EntryNumber.Read(typed[^1], "show")!.Value;
             GroupId? group = groupOption.Read(run);
-            if (
-                typed.Length == 1
-                && group is { } other
-                && other != GraftNode.DefaultGroup
-                && !GroupNames.IsAssigned(other)
-            )
+            if (typed.Length == 1 && group is { } id)
             {
-                throw Failure.Usage(
-                    $"the log of {other} can only be read from a node's data directory",
-                    ApplyHaltedException.ShowCommand(other, entryIndex)
-                );
+                run = ForRunningNode(run, id, ApplyHaltedException.ShowCommand(id, entryIndex));
             }
 
             LogRow entry =
                 typed.Length == 1
-                    ? await PeerLog.FindAsync(group is { } id ? run.ForGroup(id) : run, entryIndex, cancellation)
+                    ? await PeerLog.FindAsync(run, entryIndex, cancellation)
                     : LogRow.Of(
                         DataDirectory.Read(typed[0], disk =>
                             LogTools
@@ -197,9 +197,11 @@ internal static class LogVerb
     private static GraftVerb Tail(VerbBuilder verbs)
     {
         Argument<string?> directory = OptionalDirectory();
+        GroupOption groupOption = LogGroupOption();
         var verb = new GraftVerb("tail", "Stream new entries until Ctrl+C")
         {
             Arguments = { directory },
+            Options = { groupOption },
             Examples = ["graft log tail", "graft log tail graft-data/127.0.0.1-8080"],
             Remarks =
             [
@@ -211,14 +213,16 @@ internal static class LogVerb
         };
         return verbs.With(verb, async (run, interrupted) =>
         {
+            GroupId? selected = groupOption.Read(run);
             using var end = new FollowCancellation(run, interrupted);
             if (run.Typed.GetValue(directory) is not { } path)
             {
+                run = ForRunningNode(run, selected, $"graft log tail DIRECTORY --group {selected}");
                 return await PeerLog.TailAsync(run, end);
             }
 
             end.HasResponse = true;
-            RecoveredGroup group = DataDirectory.Read(path, disk => GroupOf(run, LogTools.Verify(disk)));
+            RecoveredGroup group = DataDirectory.Read(path, disk => SelectGroup(run, LogTools.Verify(disk), selected));
             ulong next =
                 Math.Max(group.Start.At.Index.Value, group.Last.Index.Value - Math.Min(group.Last.Index.Value, 10)) + 1;
             while (!end.Token.IsCancellationRequested)
@@ -319,6 +323,42 @@ internal static class LogVerb
         }
 
         return checks.ToString();
+    }
+
+    // A running node serves only the logs of databases.
+    private static Invocation ForRunningNode(Invocation run, GroupId? selected, string hint) =>
+        selected is not { } id ? run
+        : id == GraftNode.DefaultGroup ? run.ForDatabase(DatabaseNames.Default)
+        : GroupNames.IsAssigned(id) ? run.ForGroup(id)
+        : throw Failure.Usage($"the log of {id} can only be read from a node's data directory", hint);
+
+    // Without a selection, warns about the named databases, whose logs may be more or less complete than the default's.
+    private static RecoveredGroup SelectGroup(Invocation run, LogVerdict verdict, GroupId? selected)
+    {
+        if (selected is { } id)
+        {
+            return verdict.Groups.FirstOrDefault(group => group.Id == id)
+                ?? throw new FailureException(
+                    new Failure(FailureCode.Refused, $"the log doesn't contain {id}")
+                    {
+                        Hints = ["to list its groups: graft log verify DIRECTORY"],
+                    }
+                );
+        }
+
+        RecoveredGroup shown = GroupOf(run, verdict);
+        GroupId[] omitted =
+        [
+            .. verdict.Groups.Select(static each => each.Id).Where(GroupNames.IsAssigned).Except([shown.Id]),
+        ];
+        if (omitted.Length > 0 && !run.IsDatabaseSelected)
+        {
+            string covered = shown.Id == GraftNode.DefaultGroup ? "the default database" : $"{shown.Id}";
+            run.Warn($"this command covers only {covered}, and omits: {string.Join(", ", omitted)}");
+            run.Warn("use --group ID to select one");
+        }
+
+        return shown;
     }
 
     private static RecoveredGroup GroupOf(Invocation run, LogVerdict verdict)

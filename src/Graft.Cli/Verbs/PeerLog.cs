@@ -60,6 +60,7 @@ internal static class PeerLog
             );
         }
 
+        await GroupLabels.ReportOmittedAsync(run, http.Node, cancellation);
         return 0;
     }
 
@@ -98,6 +99,11 @@ internal static class PeerLog
                     cancellation
                 );
                 end.HasResponse = true;
+                if (next is null)
+                {
+                    await GroupLabels.ReportOmittedAsync(run, http.Node, cancellation);
+                }
+
                 foreach (LogRow entry in entries)
                 {
                     await run.Terminal.Out.WriteAsync(entry.Line(run.IsJson));
