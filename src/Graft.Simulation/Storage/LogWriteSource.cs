@@ -34,7 +34,9 @@ internal sealed class LogWriteSource(SeededRandom random, LogWorldOptions option
         }
 
         bool isHard = random.Chance(250);
-        if (random.Chance(options.Compacts) && state.LiveCount > 0)
+
+        // Like a node, compact when the log requests it. Otherwise the list of segments outgrows a small segment.
+        if ((random.Chance(options.Compacts) || driver.Log!.IsTooLong(group)) && state.LiveCount > 0)
         {
             ulong at = state.Start.At.Index.Value + 1 + random.NextBelow((ulong)state.LiveCount);
             at = random.Chance(400) ? last : at;

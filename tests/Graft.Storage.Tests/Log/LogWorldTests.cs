@@ -111,6 +111,7 @@ public sealed class LogWorldTests
                 "a group was founded again in what was damaged, its entries were named by runs, and it had the "
                     + "start of its first life"
             },
+            { 146, "the workload ignored the log's requests to compact (the simulator's fault)" },
             {
                 2329,
                 "other entries came in the place of committed ones that were lost, which no leader brings (the "
