@@ -91,7 +91,9 @@ internal sealed class NamedRestore(
 
         RestoreItem item = await archive.ReadOneAsync(run, open, scratch.PathOf("archived.db"), cancellation);
         item = item with { Name = DatabaseNames.Normalize(name ?? run.Database ?? item.Name) };
-        DatabaseInfo? target = Find(present, item);
+
+        // Reading the archive may have taken hours.
+        DatabaseInfo? target = Find(await DatabaseCalls.ListAsync(run, cancellation), item);
         if (target is { Phase: DatabasePhase.Restoring } && !run.Typed.GetValue(dryRun))
         {
             item = item with { IsCreated = true, FollowsOther = !await IsOwnAsync(root, item, cancellation) };
@@ -101,7 +103,7 @@ internal sealed class NamedRestore(
         {
             await run.Terminal.Out.WriteAsync(await replace(run.ForGroup(target.Id), given, item, cancellation));
         }
-        else if (await PlanAsync(root, connection, [item], present, keepsDefault: false, cancellation) is not null)
+        else if (await PlanAsync(root, connection, [item], keepsDefault: false, cancellation) is not null)
         {
             await run.Terminal.Out.WriteAsync(await CreateAsync(run, given, item, cancellation));
         }
@@ -178,7 +180,8 @@ internal sealed class NamedRestore(
             throw Failure.Usage("--all doesn't apply to graft run, whose restore includes everything by default");
         }
 
-        IReadOnlyList<DatabaseInfo> present = await DatabaseCalls.ListAsync(run, cancellation);
+        // A caller who isn't an administrator fails here, before the archive is read.
+        await DatabaseCalls.ListAsync(run, cancellation);
         bool hasTables = (await RestoreVerb.InspectAsync(run, connection, cancellation)).Tables.Count > 0;
         using var scratch = new ScratchDirectory();
         using OpenArchive? open = archive.IsDirectoryRestore(run, given) ? null : archive.Open(run, given);
@@ -210,7 +213,7 @@ internal sealed class NamedRestore(
             );
         }
 
-        foreach (RestoreItem item in await PlanAsync(run, connection, items, present, keepsDefault, cancellation) ?? [])
+        foreach (RestoreItem item in await PlanAsync(run, connection, items, keepsDefault, cancellation) ?? [])
         {
             // The other databases may have taken hours.
             keepsDefault |= await KeepsDefaultAsync(run, connection, item, cancellation);
@@ -286,16 +289,18 @@ internal sealed class NamedRestore(
         Invocation run,
         Connection connection,
         List<RestoreItem> items,
-        IReadOnlyList<DatabaseInfo> present,
         bool keepsDefault,
         CancellationToken cancellation
     )
     {
+        IReadOnlyList<DatabaseInfo> present = await DatabaseCalls.ListAsync(run, cancellation);
         foreach (RestoreItem item in items.Where(each => !each.IsDefault && Find(present, each) is not null))
         {
             await ThrowIfForeignAsync(run, item, cancellation);
         }
 
+        // That check recreates a database that was just dropped, which then must not be skipped.
+        present = await DatabaseCalls.ListAsync(run, cancellation);
         List<RestoreItem> remaining = items.FindAll(each =>
             each.IsDefault ? !keepsDefault : Find(present, each) is not { Phase: DatabasePhase.Open }
         );
