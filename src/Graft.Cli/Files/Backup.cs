@@ -1,3 +1,4 @@
+using System.Net.Http.Headers;
 using System.Security.Cryptography;
 using Graft.Network;
 using Graft.Pages;
@@ -29,6 +30,9 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// <summary>Whether the database belongs to an application that also has files or other databases.</summary>
     internal bool IsPartial { get; private init; }
 
+    /// <summary>Whether the database was copied during an unfinished restore, and may lack data.</summary>
+    internal bool IsRestoring { get; private init; }
+
     /// <summary>Makes the file count as the last backup, if it doesn't yet.</summary>
     internal required BackupConfirmation Confirmation { get; init; }
 
@@ -44,6 +48,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// <param name="name">The database to back up, for a <c>graft run</c> application.</param>
     /// <param name="onCorrupt">If set, an application's corrupt database is kept, and its name is passed here.</param>
     /// <param name="countsAsBackup">Whether the file becomes the cluster's last backup.</param>
+    /// <param name="allowsRestoring">Whether to accept a database whose restore is unfinished.</param>
     internal static async Task<Backup> FetchAsync(
         Invocation run,
         Connection connection,
@@ -53,7 +58,8 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         CancellationToken cancellation,
         string? name = null,
         Action<string>? onCorrupt = null,
-        bool countsAsBackup = false
+        bool countsAsBackup = false,
+        bool allowsRestoring = false
     )
     {
         ThrowIfExists(path, replaces);
@@ -63,13 +69,16 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         var confirmation = new BackupConfirmation();
         try
         {
-            (string hash, ulong? copied, string? application) = await DownloadAsync(
+            (string hash, ulong? copied, HttpResponseHeaders headers) = await DownloadAsync(
                 run,
                 http,
                 partial,
-                AddressOf(isStale, name, confirmation),
+                AddressOf(isStale, allowsRestoring, name, confirmation),
                 cancellation
             );
+            string? application = headers.TryGetValues("X-Graft-Application", out IEnumerable<string>? values)
+                ? values.First()
+                : null;
             LocalDatabase database = application is not null
                 ? LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt)
                 : LocalDatabase.Check(partial, run.SqliteLibrary);
@@ -87,6 +96,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
                 Confirmation = confirmation,
                 IsIndexConfirmed = copied is not null,
                 IsPartial = application == "partial",
+                IsRestoring = headers.Contains("X-Graft-Restoring"),
             };
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
@@ -184,11 +194,12 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         return read.Applied.Value;
     }
 
-    private static string AddressOf(bool isStale, string? name, BackupConfirmation confirmation)
+    private static string AddressOf(bool isStale, bool allowsRestoring, string? name, BackupConfirmation confirmation)
     {
         string[] parameters =
         [
             .. isStale ? (string[])["noleader"] : [],
+            .. allowsRestoring ? (string[])["partial"] : [],
             .. name is null ? (string[])[] : [$"database={Uri.EscapeDataString(name)}"],
             confirmation.Parameter,
         ];
@@ -196,10 +207,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     }
 
     /// <summary>Downloads a resource into a new file.</summary>
-    /// <returns>
-    /// The last item is the <c>X-Graft-Application</c> header, which marks an application's database.
-    /// </returns>
-    internal static Task<(string Hash, ulong? Index, string? Application)> DownloadAsync(
+    internal static Task<(string Hash, ulong? Index, HttpResponseHeaders Headers)> DownloadAsync(
         Invocation run,
         NodeHttp http,
         string path,
@@ -213,7 +221,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             cancellation
         );
 
-    private static async Task<(string Hash, ulong? Index, string? Application)> ReceiveAsync(
+    private static async Task<(string Hash, ulong? Index, HttpResponseHeaders Headers)> ReceiveAsync(
         Invocation run,
         NodeHttp http,
         string path,
@@ -254,13 +262,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             }
 
             FileSync.Flush(file);
-            return (
-                Convert.ToHexStringLower(hash.GetHashAndReset()),
-                NodeHttp.IndexOf(response),
-                response.Headers.TryGetValues("X-Graft-Application", out IEnumerable<string>? values)
-                    ? values.First()
-                    : null
-            );
+            return (Convert.ToHexStringLower(hash.GetHashAndReset()), NodeHttp.IndexOf(response), response.Headers);
         }
     }
 

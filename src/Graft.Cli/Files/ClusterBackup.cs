@@ -19,11 +19,6 @@ internal static class ClusterBackup
             }
             else if (database.Phase != DatabasePhase.Dropping)
             {
-                if (database.Phase == DatabasePhase.Restoring)
-                {
-                    run.Warn($"the restore of {database.Name} is unfinished, so its backup may lack data");
-                }
-
                 await FetchAsync(database);
             }
         }
@@ -58,10 +53,16 @@ internal static class ClusterBackup
                     directory.PathOf(database.Name),
                     replaces: false,
                     isStale,
-                    cancellation
+                    cancellation,
+                    allowsRestoring: true
                 );
+                if (backup.IsRestoring)
+                {
+                    run.Warn($"the restore of {database.Name} is unfinished, so its backup may lack data");
+                }
+
                 directory.Add(database.Name, backup.Database, backup.Index);
-                directory.Expect(database.Name, database.MaxBytes, database.Phase == DatabasePhase.Restoring);
+                directory.Expect(database.Name, database.MaxBytes, backup.IsRestoring);
                 stored.Add((selected, backup));
             }
             catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)

@@ -21,7 +21,9 @@ internal static class BackupVerb
         };
         var partial = new Option<bool>("--partial")
         {
-            Description = "Omit the Raft groups of a custom state machine that can't be backed up",
+            Description =
+                "Omit the Raft groups of a custom state machine that can't be backed up, or accept a "
+                + "database whose restore is unfinished",
         };
         var verb = new GraftVerb("backup", "Back up the database to a file", VerbGroup.Safety)
         {
@@ -96,7 +98,8 @@ internal static class BackupVerb
                 isStale,
                 cancellation,
                 file,
-                countsAsBackup: true
+                countsAsBackup: true,
+                allowsRestoring: run.Typed.GetValue(partial)
             );
             if (run.IsJson)
             {
@@ -109,7 +112,7 @@ internal static class BackupVerb
                         json.WriteString("node", backup.Node.ToString());
                         json.WriteNumber("tables", backup.Database.Tables.Count);
                         json.WriteNumber("rows", backup.Database.Rows);
-                        if (backup.IsPartial)
+                        if (backup.IsPartial || backup.IsRestoring)
                         {
                             json.WriteBoolean("partial", true);
                         }
@@ -124,6 +127,11 @@ internal static class BackupVerb
             {
                 run.Inform("this backup contains one database, without the application's other data");
                 run.Inform($"to back up everything: {run.Terminal.Name} backup --all DIRECTORY");
+            }
+
+            if (backup.IsRestoring)
+            {
+                run.Warn("the database's restore is unfinished, so this backup may lack data");
             }
 
             await GroupLabels.ReportOmittedAsync(run, backup.Node, cancellation);

@@ -249,7 +249,8 @@ internal static class RestoreVerb
                     safety,
                     replaces: false,
                     isStale: false,
-                    cancellation
+                    cancellation,
+                    allowsRestoring: true
                 );
                 run.Inform($"safety copy: {backup.Database.Path}  {backup.Database.Summary}");
             }

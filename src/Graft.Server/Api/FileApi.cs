@@ -84,6 +84,8 @@ internal sealed class FileApi(
             await SettleAsync(exchange);
         }
 
+        bool isUnfinished = CheckRestore(exchange);
+
         // The copy is made later, so it contains at least these writes. An application's databases have their own log.
         if (source is null)
         {
@@ -101,7 +103,7 @@ internal sealed class FileApi(
             CultureInfo.InvariantCulture,
             $"attachment; filename=\"graft-{TimeProvider.System.GetUtcNow():yyyy-MM-dd-HHmm}.{ending}\""
         );
-        bool isComplete = !isText && application is null;
+        bool isComplete = !isText && !isUnfinished && application is null;
         if (parameters.Has("compress"))
         {
             await using var packed = new GZipStream(exchange.Response.Body, CompressionLevel.Fastest, leaveOpen: true);
@@ -151,10 +153,33 @@ internal sealed class FileApi(
         }
 
         await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
+        CheckRestore(exchange);
         cluster.SetIndex(exchange, cluster.Group.Applied);
         cluster.SetServedBy(exchange);
         exchange.Response.ContentType = "application/sql";
         await database.DumpAsync(exchange.Response.Body, [], exchange.Aborted);
+    }
+
+    // Returns whether the database's restore is unfinished. A copy doesn't record that, so it could later be restored
+    // as if it were complete. A finished restore stays finished, so the result also holds for a later copy.
+    private bool CheckRestore(RequestContext exchange)
+    {
+        if (database.Machine?.State is not { IsRestoring: true, Name: var name })
+        {
+            return false;
+        }
+
+        if (!exchange.Parameters.Has("partial"))
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                $"the restore of database '{name}' is unfinished, so a copy may lack data; finish the restore, or "
+                    + "accept the current data with graft backup --partial or the HTTP parameter 'partial'"
+            );
+        }
+
+        exchange.SetHeader("X-Graft-Restoring", "true");
+        return true;
     }
 
     // Returns null for the server's own database.

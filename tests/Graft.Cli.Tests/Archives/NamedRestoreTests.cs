@@ -222,6 +222,31 @@ public sealed class NamedRestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task A_database_that_is_dropped_while_the_archive_is_read_is_not_skipped()
+    {
+        await using (await StartAsync("lost", _archive))
+        {
+            await CreateAsync("shop", "ann");
+            await ArchiveAsync("shop");
+        }
+
+        await using GraftServer server = await StartAsync("new", archive: null);
+        await RunAsync("database", "create", "shop");
+        await using var error = new ReadObserver(() => RunAsync("database", "drop", "shop", "--yes"));
+
+        int code = await GraftProgram.RunAsync(
+            ["restore", _archive, "--all", .. Login()],
+            new TestTerminal().ForRealCluster with
+            {
+                Error = error,
+            }
+        );
+
+        Assert.True(code == 0, error.ToString());
+        await ExpectOwnerAsync("shop", "ann");
+    }
+
+    [Fact]
     public async Task A_restore_of_all_databases_to_a_time_has_those_that_existed_then()
     {
         string at;
@@ -301,6 +326,37 @@ public sealed class NamedRestoreTests : IDisposable
             await DatabaseCalls.CreateAsync(run, "shop", 64 << 20, TestContext.Current.CancellationToken, "restore");
             await ArchiveAsync("shop");
         }
+    }
+
+    [Fact]
+    public async Task A_database_is_copied_during_its_restore_only_on_request()
+    {
+        await using GraftServer server = await StartAsync("node", archive: null);
+        Invocation run = GraftProgram.Read(["sql", "--timeout", "4m", .. Login()], new TestTerminal().Terminal);
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await DatabaseCalls.CreateAsync(run, "shop", 64 << 20, token, "restore");
+        await FillAsync("shop", "ann");
+        string file = _scratch.PathOf("shop.db");
+        string[] backup = ["backup", file, "--database", "shop"];
+        using var http = new NodeHttp(run.ForDatabase("shop"), run.Seeds.Addresses);
+
+        await ExpectTextAsync(FailureCode.Error, "--partial", backup);
+        await ExpectTextAsync(FailureCode.Error, "--partial", [.. backup, "--stale-ok"]);
+        await ExpectTextAsync(FailureCode.Error, "--partial", "dump", "--database", "shop");
+        foreach (string route in (string[])["dump", "db/backup?fmt=sql"])
+        {
+            FailureException refused = await Assert.ThrowsAsync<FailureException>(() =>
+                http.SendAsync(HttpMethod.Get, route, null, token)
+            );
+            Assert.Contains("--partial", refused.Failure.Message, StringComparison.Ordinal);
+        }
+
+        Assert.False(File.Exists(file));
+        await ExpectTextAsync(0, "may lack data", [.. backup, "--partial", "-q"]);
+
+        await RunAsync("restore", file, "--database", "shop", "--yes", "--safety-copy", _scratch.PathOf("safety.db"));
+        Assert.True(File.Exists(_scratch.PathOf("safety.db")));
+        await RunAsync([.. backup, "--force"]);
     }
 
     [Fact]
@@ -547,5 +603,20 @@ public sealed class NamedRestoreTests : IDisposable
         GraftServer server = await GraftServer.StartAsync(options, TestContext.Current.CancellationToken);
         (_address, _databases) = ($"{server.Address}", server.Databases!.Find);
         return server;
+    }
+
+    // Blocks a command at its first report of a read from the archive, until an action has finished.
+    private sealed class ReadObserver(Func<Task> action) : StringWriter(CultureInfo.InvariantCulture)
+    {
+        private Task? _started;
+
+        public override void WriteLine(string? value)
+        {
+            base.WriteLine(value);
+            if (value?.StartsWith("read ", StringComparison.Ordinal) == true)
+            {
+                (_started ??= Task.Run(action)).GetAwaiter().GetResult();
+            }
+        }
     }
 }
