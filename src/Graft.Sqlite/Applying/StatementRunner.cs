@@ -133,9 +133,10 @@ internal sealed class StatementRunner(
             session.Single.Begin();
         }
 
-        if (traits.HasFlag(StatementTraits.Alters))
+        bool hasChanged = traits.HasFlag(StatementTraits.Alters) && session.Single.PrepareIndexes();
+        if (hasChanged)
         {
-            session.Single.PrepareIndexes();
+            changes.Count = 1;
         }
 
         bool isShown = changes.Show();
@@ -143,7 +144,7 @@ internal sealed class StatementRunner(
         // Compiling the statement and preparing for it also read the database.
         session.ThrowIfFileFailed();
         SqlAnswerMark mark = outcome.Answer.Mark();
-        StepResult result = stepper.Run(statement, traits, cost);
+        StepResult result = stepper.Run(statement, traits, cost, hasChanged);
         int code = result.Code;
         if (!statement.IsReadOnly)
         {

@@ -45,11 +45,12 @@ internal sealed class StatementStepper(
     internal void Begin() => (IsChunked, _isOutOfSpace) = (false, false);
 
     /// <summary>Runs a statement until it completes, fails or exceeds a limit.</summary>
-    internal StepResult Run(SqliteStatement statement, StatementTraits traits, in SqlCost cost)
+    /// <remarks>With <paramref name="hasChanged"/>, a change just before the statement counts as its own.</remarks>
+    internal StepResult Run(SqliteStatement statement, StatementTraits traits, in SqlCost cost, bool hasChanged = false)
     {
         int level = limits.LevelOf(traits, cost);
         (ChunkStart, _rowsEmitted) = (null, 0);
-        int code = Step(statement, traits, level, cost, out bool isTooLarge, out long rows);
+        int code = Step(statement, traits, level, cost, hasChanged, out bool isTooLarge, out long rows);
         return new StepResult(code, level, isTooLarge, rows);
     }
 
@@ -146,6 +147,7 @@ internal sealed class StatementStepper(
         StatementTraits traits,
         int level,
         in SqlCost cost,
+        bool hasChanged,
         out bool isTooLarge,
         out long rows
     )
@@ -225,8 +227,8 @@ internal sealed class StatementStepper(
                 return code;
             }
 
-            long affected =
-                library.TotalChanges(session.Connection.Handle) == before ? 0 : changes.AffectedBy(statement, traits);
+            hasChanged |= library.TotalChanges(session.Connection.Handle) != before;
+            long affected = hasChanged ? changes.AffectedBy(statement, traits) : 0;
             long lastRowId = library.LastInsertRowId(session.Connection.Handle);
             if (columns > 0)
             {

@@ -54,7 +54,8 @@ internal sealed class IndexMerges
     /// indexes also flush their pending data, which <c>ALTER TABLE</c> would cause anyway.
     /// </summary>
     /// <param name="session">The session that wrote them.</param>
-    internal void LoadSetting(WriterSession session) => SendCommand(session, "flush");
+    /// <returns>The number of changes that SQLite has counted for the indexes that had pending data.</returns>
+    internal int LoadSetting(WriterSession session) => SendCommand(session, "flush");
 
     /// <summary>Turns automerge off in a database created by another program or under an older rule set.</summary>
     /// <param name="connection">A writable connection to the database.</param>
@@ -75,16 +76,17 @@ internal sealed class IndexMerges
         }
     }
 
-    private void SendCommand(WriterSession session, string command)
+    private int SendCommand(WriterSession session, string command)
     {
         if (_written.Count == 0)
         {
-            return;
+            return 0;
         }
 
         // Copy the set, because the commands below record the same indexes again.
         string[] indexes = [.. _written.Where(session.Hooks.Authorizer.CanAutoMerge)];
         var skipped = new List<string>();
+        int changes = 0;
         foreach (string index in indexes)
         {
             // An FTS3 index has a _stat table only after a merge command. Skip an index without one, because the
@@ -94,7 +96,12 @@ internal sealed class IndexMerges
             {
                 // Not every SQLite version supports 'flush'. Versions without that command load the setting when a
                 // savepoint begins.
+                int before = session.Hooks.State().TotalChanges;
                 Run(session.Connection, Command(index, command));
+
+                // The command itself counts as one change, even if it writes nothing.
+                int counted = unchecked(session.Hooks.State().TotalChanges - before);
+                changes += counted > 1 ? counted : 0;
             }
             else
             {
@@ -104,6 +111,7 @@ internal sealed class IndexMerges
 
         _written.Clear();
         _written.UnionWith(skipped);
+        return changes;
     }
 
     private static string Command(string index, string command)

@@ -51,7 +51,24 @@ internal sealed class Savepoint
     /// <summary>
     /// Before a table is altered, makes full-text indexes load the setting that they would otherwise load at commit.
     /// </summary>
-    internal void PrepareIndexes() => RunHidden(_session.Hooks.Merges.LoadSetting);
+    /// <remarks>
+    /// This flushes their pending data. The releases of rule sets 1 and 2 left that to the statement's own savepoint,
+    /// whose insert changes the client's counters (fts3SavepointMethod in fts3.c). Those sets must keep that result.
+    /// </remarks>
+    /// <returns>Whether the statement must report that insert as its change.</returns>
+    internal unsafe bool PrepareIndexes()
+    {
+        int changes = 0;
+        RunHidden(session => changes = session.Hooks.Merges.LoadSetting(session));
+        if (changes == 0 || _session.Rules.MergesByCommand)
+        {
+            return false;
+        }
+
+        _session.Hooks.Uncount(-changes);
+        _session.Connection.Library.SetLastInsertRowId(_session.Connection.Handle, 0);
+        return true;
+    }
 
     /// <summary>
     /// Flushes the pending data of full-text indexes, which they write when a savepoint begins and at commit.

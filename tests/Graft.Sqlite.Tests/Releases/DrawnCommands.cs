@@ -27,10 +27,35 @@ public sealed class DrawnCommands
         }
 
         await drawn.WriteLineAsync();
-        await foreach (string call in CallsAsync())
+        await foreach (string call in CallsAsync().Concat(Alterations().ToAsyncEnumerable()))
         {
             await drawn.WriteLineAsync(Convert.ToHexString(SqlWire.Encode(TestDatabase.Request(call))));
         }
+    }
+
+    // ALTER TABLE flushes full-text indexes, and the releases differ in what the counters show of that.
+    private static IEnumerable<string> Alterations()
+    {
+        string[] writes = ["(a) VALUES ('one'), ('two')", "(a) VALUES (NULL)", "(f) VALUES ('merge=2,2')"];
+        string[] alterations =
+        [
+            "ADD COLUMN c",
+            "ADD COLUMN c DEFAULT 0 CHECK (c)",
+            "DROP COLUMN b",
+            "RENAME COLUMN b TO c",
+            "RENAME TO w",
+        ];
+        return from module in (string[])["fts3(a)", "fts4(a)", "fts4(a, prefix=2)", "fts5(a)"]
+            from write in writes
+            from alteration in alterations
+            from sql in (string[])
+                [
+                    $"CREATE VIRTUAL TABLE f USING {module}; CREATE TABLE u(a, b)",
+                    $"BEGIN; INSERT INTO f{write}; INSERT INTO u VALUES (1, 2), (3, 4); ALTER TABLE u {alteration}; "
+                        + "SELECT last_insert_rowid(), changes(), total_changes(); COMMIT",
+                    "DROP TABLE f; DROP TABLE IF EXISTS u; DROP TABLE IF EXISTS w",
+                ]
+            select sql;
     }
 
     // Each function that there is, with odd arguments: as a value that is stored, in an index, and over several rows.
