@@ -96,7 +96,7 @@ internal sealed class NamedRestore(
         DatabaseInfo? target = Find(await DatabaseCalls.ListAsync(run, cancellation), item);
         if (target is { Phase: DatabasePhase.Restoring } && !run.Typed.GetValue(dryRun))
         {
-            item = item with { IsCreated = true, FollowsOther = !await IsOwnAsync(root, item, cancellation) };
+            item = item with { IsCreated = true, FollowsOther = await FindOwnAsync(root, item, cancellation) is null };
         }
 
         if (target is { Phase: not DatabasePhase.Creating })
@@ -118,33 +118,31 @@ internal sealed class NamedRestore(
         run.Inform($"skipping {item.Name}, which is already restored");
 
     // Repeating the creation changes nothing, and succeeds only with the same request ID.
-    private static async Task<bool> IsOwnAsync(Invocation run, RestoreItem item, CancellationToken cancellation)
+    private static async Task<DatabaseInfo?> FindOwnAsync(
+        Invocation run,
+        RestoreItem item,
+        CancellationToken cancellation
+    )
     {
         try
         {
-            await DatabaseCalls.CreateAsync(run, item.Name, item.MaxBytes, cancellation, item.Request);
-            return true;
+            return await DatabaseCalls.CreateAsync(run, item.Name, item.MaxBytes, cancellation, item.Request);
         }
         catch (FailureException failed) when (failed.Failure.Code == FailureCode.Refused)
         {
-            return false;
+            return null;
         }
     }
 
-    private static async Task ThrowIfForeignAsync(Invocation run, RestoreItem item, CancellationToken cancellation)
-    {
-        if (!await IsOwnAsync(run, item, cancellation))
-        {
-            throw new FailureException(
-                new Failure(FailureCode.Refused, $"the cluster already has a database '{item.Name}'")
-                {
-                    Facts = ["it wasn't created by a restore of the same source and restore point"],
-                    Outcome = Outcome.NotApplied,
-                    Hints = ["drop that database, or restore the databases one at a time with --database"],
-                }
-            );
-        }
-    }
+    private static FailureException Foreign(RestoreItem item) =>
+        new(
+            new Failure(FailureCode.Refused, $"the cluster already has a database '{item.Name}'")
+            {
+                Facts = ["it wasn't created by a restore of the same source and restore point"],
+                Outcome = Outcome.NotApplied,
+                Hints = ["drop that database, or restore the databases one at a time with --database"],
+            }
+        );
 
     // The default database has no state "restoring". Only the marker of its accounts shows an unfinished restore.
     private static async Task<bool> KeepsDefaultAsync(
@@ -294,16 +292,17 @@ internal sealed class NamedRestore(
     )
     {
         IReadOnlyList<DatabaseInfo> present = await DatabaseCalls.ListAsync(run, cancellation);
+        List<RestoreItem> remaining = items.FindAll(each => !each.IsDefault || !keepsDefault);
         foreach (RestoreItem item in items.Where(each => !each.IsDefault && Find(present, each) is not null))
         {
-            await ThrowIfForeignAsync(run, item, cancellation);
+            // The listed database may have been dropped meanwhile, so only this state decides.
+            DatabaseInfo own = await FindOwnAsync(run, item, cancellation) ?? throw Foreign(item);
+            if (own.Phase == DatabasePhase.Open)
+            {
+                remaining.Remove(item);
+            }
         }
 
-        // That check recreates a database that was just dropped, which then must not be skipped.
-        present = await DatabaseCalls.ListAsync(run, cancellation);
-        List<RestoreItem> remaining = items.FindAll(each =>
-            each.IsDefault ? !keepsDefault : Find(present, each) is not { Phase: DatabasePhase.Open }
-        );
         RestoreSpace space = await RestoreSpace.CheckAsync(
             run,
             connection,
