@@ -332,7 +332,10 @@ internal sealed class ProgramRestore(
         {
             return selection.Database is null
                 ? await ReadDirectoryAsync(run, given, selection.Root, target, scratch, cancellationToken)
-                : throw Failure.Usage($"--database needs a database file or an archive, but '{given}' is a directory");
+                : throw Failure.Usage(
+                    $"--database needs a database file or an archive, but '{given}' is a directory",
+                    "to restore the directory, select no database in the flags, GRAFT_DATABASE or the context"
+                );
         }
 
         if (archive.IsArchiveRestore(run, given))
