@@ -71,7 +71,7 @@ export async function restore(file) {
         !isEmpty &&
           h(
             'p',
-            h('a', { href: address('/db/backup'), download: backupName('db') }, 'Download a backup'),
+            h('a', { href: address('/db/backup', { partial: true }), download: backupName('db') }, 'Download a backup'),
             ' of the current data first, so that you can roll back.',
           ),
         progress &&
