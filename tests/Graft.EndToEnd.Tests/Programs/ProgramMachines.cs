@@ -60,8 +60,9 @@ internal sealed class ProgramMachines : IAsyncDisposable
                 await browser.GetStringAsync(browser.BaseAddress, cancellation);
                 return true;
             }
-            catch (HttpRequestException)
+            catch (Exception failed) when (failed is HttpRequestException or { InnerException: TimeoutException })
             {
+                // Graft holds a request while the application starts, which can outlast the browser's timeout.
                 return false;
             }
         });
