@@ -615,7 +615,10 @@ public sealed class NamedRestoreTests : IDisposable
             base.WriteLine(value);
             if (value?.StartsWith("read ", StringComparison.Ordinal) == true)
             {
-                (_started ??= Task.Run(action)).GetAwaiter().GetResult();
+                _started ??= Task.Run(action, TestContext.Current.CancellationToken);
+#pragma warning disable VSTHRD002 // The command writes synchronously, and must not continue yet.
+                _started.GetAwaiter().GetResult();
+#pragma warning restore VSTHRD002
             }
         }
     }
