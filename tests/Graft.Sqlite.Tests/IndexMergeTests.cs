@@ -16,6 +16,8 @@ public sealed class IndexMergeTests
     private const string Add = "ALTER TABLE t ADD COLUMN b";
     private const string MergeAndFail = "INSERT INTO f(f) VALUES ('merge=2,2'), ('nonsense')";
     private const string Automerge = "INSERT INTO f(f) VALUES ('automerge=8')";
+    private const string Record =
+        "INSERT INTO t(a) VALUES (concat_ws(' ', random(), last_insert_rowid(), changes(), total_changes()))";
 
     // Enough words to trigger an automerge, if enabled.
     private const string Long =
@@ -39,6 +41,7 @@ public sealed class IndexMergeTests
             [$"BEGIN; {Insert}; {MergeAndFail}; {Insert}; SELECT changes(), total_changes(), random(); COMMIT"],
             ["INSERT INTO f(f, a) VALUES (NULL, 'one two'), ('merge=2,2', 1), ('nonsense', 1)"],
             ["INSERT INTO f(f, a) VALUES (NULL, 'one'), ('merge=2,2', 1), (NULL, hex(zeroblob(9000)))"],
+            [Insert, Merge, Insert, Insert, $"BEGIN; {Insert}; {Add}; {Record}; COMMIT"],
             [Insert, Automerge],
             [Insert, "INSERT INTO f(f) VALUES ('automerge=8'), ('nonsense')"]
         );
@@ -67,19 +70,42 @@ public sealed class IndexMergeTests
     {
         foreach (SqlRules rules in RuleSets.All)
         {
-            SqlRequest[] script = ScriptOf("fts3", texts, isOne: false);
-            await using TestDatabase each = await TestDatabase.OpenAsync(options => options with { Rules = rules });
-            await using TestDatabase together = await TestDatabase.OpenAsync(options => options with { Rules = rules });
-            var expected = new List<string>();
-            foreach (SqlRequest request in script)
+            await AssertBatchingHasNoEffectAsync(rules, ScriptOf("fts3", texts, isOne: false));
+        }
+    }
+
+    [Theory]
+    [InlineData("fts3")]
+    [InlineData("fts4")]
+    [InlineData("fts5")]
+    public async Task Random_index_writes_and_alterations_do_not_depend_on_batching(string module)
+    {
+        string[] statements =
+        [
+            Insert,
+            Insert,
+            Merge,
+            Optimize,
+            Fail,
+            "DELETE FROM f WHERE rowid = (SELECT max(rowid) FROM f)",
+            "INSERT INTO g(a) VALUES ('three')",
+            "INSERT INTO g(g) VALUES ('merge=2,2')",
+            "SAVEPOINT s",
+            "ROLLBACK TO s",
+            Add,
+            "ALTER TABLE t DROP COLUMN b",
+            "ALTER TABLE t RENAME COLUMN a TO a",
+        ];
+        var random = new Random(1);
+        string Draw(int number) =>
+            $"BEGIN; {string.Join("; ", random.GetItems(statements, 1 + (number % 5)))}; {Record}; COMMIT";
+        foreach (SqlRules rules in RuleSets.All)
+        {
+            for (int round = 0; round < TestTier.Size(quick: 4, all: 4, soak: 40); round++)
             {
-                expected.Add(TestDatabase.Text((await each.ExecuteAsync(request))[0]));
+                string[] texts = ["CREATE VIRTUAL TABLE g USING fts3(a)", .. Enumerable.Range(0, 60).Select(Draw)];
+                await AssertBatchingHasNoEffectAsync(rules, ScriptOf(module, texts, isOne: false));
             }
-
-            SqlAnswer[] answers = await together.ExecuteAsync(script);
-
-            Assert.Equal(expected, answers.Select(TestDatabase.Text));
-            Assert.Equal(await each.DigestAsync(), await together.DigestAsync());
         }
     }
 
@@ -150,6 +176,22 @@ public sealed class IndexMergeTests
         }
 
         Assert.Equal(digests[1], digests[0]);
+    }
+
+    private static async Task AssertBatchingHasNoEffectAsync(SqlRules rules, SqlRequest[] script)
+    {
+        await using TestDatabase each = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+        await using TestDatabase together = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+        var expected = new List<string>();
+        foreach (SqlRequest request in script)
+        {
+            expected.Add(TestDatabase.Text((await each.ExecuteAsync(request))[0]));
+        }
+
+        SqlAnswer[] answers = await together.ExecuteAsync(script);
+
+        Assert.Equal(expected, answers.Select(TestDatabase.Text));
+        Assert.Equal(await each.DigestAsync(), await together.DigestAsync());
     }
 
     private static SqlRequest[] ScriptOf(string module, string[] texts, bool isOne)

@@ -133,10 +133,11 @@ internal sealed class StatementRunner(
             session.Single.Begin();
         }
 
-        bool hasChanged = traits.HasFlag(StatementTraits.Alters) && session.Single.PrepareIndexes();
-        if (hasChanged)
+        bool hasChanged = traits.HasFlag(StatementTraits.Alters) && PrepareIndexes();
+        if (outcome.MustRetry)
         {
-            changes.Count = 1;
+            statement.Reset();
+            return;
         }
 
         bool isShown = changes.Show();
@@ -211,6 +212,18 @@ internal sealed class StatementRunner(
             statement.Reset();
             session.Single.Release();
         }
+    }
+
+    // Returns whether the statement must report the flush of an index as its change.
+    private bool PrepareIndexes()
+    {
+        bool hasChanged = session.Single.PrepareIndexes(out bool dependsOnBatch);
+        changes.Count = hasChanged ? 1 : changes.Count;
+
+        // The flush can't be undone alone, and the next attempt won't need it. Under rule set 2, the counters are the
+        // same either way, whereas retrying an interactive transaction would change the levels of its later calls.
+        outcome.MustRetry |= dependsOnBatch && (session.Rules.KeepsLevels || !progress.IsInteractive);
+        return hasChanged;
     }
 
     // Repeats the recorded outcome of a statement that rolled back an earlier attempt.

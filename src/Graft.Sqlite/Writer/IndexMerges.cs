@@ -20,9 +20,22 @@ internal sealed class IndexMerges
         [.. "_stat"u8],
     ];
 
-    // The FTS indexes written in this transaction. They may not have read their automerge setting yet, or may have
+    // The FTS indexes written by this entry. They may not have read their automerge setting yet, or may have
     // cached a value that was rolled back.
     private readonly HashSet<string> _written = new(StringComparer.Ordinal);
+
+    // The same for the batch's earlier entries. Each node forms its own batches, so these must not affect any result.
+    private readonly HashSet<string> _inherited = new(StringComparer.Ordinal);
+
+    /// <summary>Called before each attempt at an entry.</summary>
+    internal void BeginEntry()
+    {
+        if (_written.Count > 0)
+        {
+            _inherited.UnionWith(_written);
+            _written.Clear();
+        }
+    }
 
     /// <summary>Records an insert into any table.</summary>
     internal void RecordInsert(ReadOnlySpan<byte> table)
@@ -39,23 +52,29 @@ internal sealed class IndexMerges
     /// <summary>Called when the transaction has ended.</summary>
     internal void Forget()
     {
-        if (_written.Count > 0)
-        {
-            _written.Clear();
-        }
+        _written.Clear();
+        _inherited.Clear();
     }
 
     /// <summary>Turns automerge off in the written indexes before a rollback.</summary>
     /// <param name="session">The session that wrote them. The writes made here must be rolled back too.</param>
-    internal void TurnOff(WriterSession session) => SendCommand(session, "automerge=0");
+    internal void TurnOff(WriterSession session)
+    {
+        SendToInherited(session, "automerge=0");
+        SendCommand(session, _written, "automerge=0");
+    }
 
     /// <summary>
     /// Makes the written indexes load the setting before SQLite discards the schema for an <c>ALTER TABLE</c>. The
     /// indexes also flush their pending data, which <c>ALTER TABLE</c> would cause anyway.
     /// </summary>
     /// <param name="session">The session that wrote them.</param>
-    /// <returns>The number of changes that SQLite has counted for the indexes that had pending data.</returns>
-    internal int LoadSetting(WriterSession session) => SendCommand(session, "flush");
+    /// <returns>
+    /// The number of changes that SQLite has counted for the indexes that had pending data, separately for the indexes
+    /// that were flushed only because of earlier entries.
+    /// </returns>
+    internal (int Inherited, int Own) LoadSetting(WriterSession session) =>
+        (SendToInherited(session, "flush"), SendCommand(session, _written, "flush"));
 
     /// <summary>Turns automerge off in a database created by another program or under an older rule set.</summary>
     /// <param name="connection">A writable connection to the database.</param>
@@ -76,15 +95,21 @@ internal sealed class IndexMerges
         }
     }
 
-    private int SendCommand(WriterSession session, string command)
+    private int SendToInherited(WriterSession session, string command)
     {
-        if (_written.Count == 0)
+        _inherited.ExceptWith(_written);
+        return SendCommand(session, _inherited, command);
+    }
+
+    private static int SendCommand(WriterSession session, HashSet<string> names, string command)
+    {
+        if (names.Count == 0)
         {
             return 0;
         }
 
         // Copy the set, because the commands below record the same indexes again.
-        string[] indexes = [.. _written.Where(session.Hooks.Authorizer.CanAutoMerge)];
+        string[] indexes = [.. names.Where(session.Hooks.Authorizer.CanAutoMerge)];
         var skipped = new List<string>();
         int changes = 0;
         foreach (string index in indexes)
@@ -109,8 +134,8 @@ internal sealed class IndexMerges
             }
         }
 
-        _written.Clear();
-        _written.UnionWith(skipped);
+        names.Clear();
+        names.UnionWith(skipped);
         return changes;
     }
 

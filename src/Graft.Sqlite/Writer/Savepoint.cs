@@ -55,11 +55,14 @@ internal sealed class Savepoint
     /// This flushes their pending data. The releases of rule sets 1 and 2 left that to the statement's own savepoint,
     /// whose insert changes the client's counters (fts3SavepointMethod in fts3.c). Those sets must keep that result.
     /// </remarks>
+    /// <param name="dependsOnBatch">Whether pending data was flushed only because of earlier entries.</param>
     /// <returns>Whether the statement must report that insert as its change.</returns>
-    internal unsafe bool PrepareIndexes()
+    internal unsafe bool PrepareIndexes(out bool dependsOnBatch)
     {
-        int changes = 0;
-        RunHidden(session => changes = session.Hooks.Merges.LoadSetting(session));
+        (int Inherited, int Own) flushed = default;
+        RunHidden(session => flushed = session.Hooks.Merges.LoadSetting(session));
+        dependsOnBatch = flushed.Inherited > 0;
+        int changes = flushed.Inherited + flushed.Own;
         if (changes == 0 || _session.Rules.MergesByCommand)
         {
             return false;
