@@ -29,6 +29,12 @@ internal sealed record PageStoreOptions
     /// <summary>The capacity of the page cache, for each page size in use.</summary>
     internal long CacheBytes { get; init; } = 16 << 20;
 
+    /// <summary>The capacity of each file's cache of page hashes, which take 8 bytes each.</summary>
+    internal long HashCacheBytes { get; init; } = 16 << 20;
+
+    /// <summary>The number of consecutive pages whose hashes, or links, are allocated and freed together.</summary>
+    internal int ChunkPages { get; init; } = 512;
+
     /// <summary>The read rate of background scrubbing. Zero disables background scrubbing.</summary>
     internal long ScrubBytesPerSecond { get; init; } = 16 << 20;
 

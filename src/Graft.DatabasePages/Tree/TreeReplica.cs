@@ -59,6 +59,7 @@ internal sealed class TreeReplica : IPageReplica
 
             // The application reads its own files, so the replica needs only a small cache.
             CacheBytes = options.JournalBytesMax / BuffersPerFold,
+            HashCacheBytes = options.JournalBytesMax / BuffersPerFold / 4,
             DirtyBytesMax = (int)Math.Min(options.JournalBytesMax / BuffersPerFold, int.MaxValue),
         };
         _store = PageStore.Open(disk, StoreDirectory, store);

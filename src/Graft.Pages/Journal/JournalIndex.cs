@@ -1,6 +1,6 @@
 namespace Graft.Pages;
 
-/// <summary>The journal's segments, and the lookup of a page in them. Lookups take no lock.</summary>
+/// <summary>The journal's segments, and the lookup of a page in them.</summary>
 /// <remarks>
 /// The frames of a page form a chain from <see cref="Generation.Newest"/> to ever older frames. Folding never edits a
 /// chain: a link into a segment that is gone means that the page is in the base file.
@@ -81,6 +81,7 @@ internal sealed class JournalIndex : IDisposable
     }
 
     /// <summary>Finds a page as of a version, which must not be older than the last fold.</summary>
+    /// <remarks>Takes no lock, unless the hash must be read from the <see cref="HashFile"/>, which can fail.</remarks>
     internal PageLocation Locate(Generation generation, uint page, long version)
     {
         // In this order, so that the list includes the segment of the newest frame.

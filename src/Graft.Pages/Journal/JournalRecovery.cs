@@ -8,7 +8,8 @@ internal sealed class JournalRecovery(
     StoreHealth health,
     JournalIndex index,
     GenerationSet generations,
-    RowTable rows
+    RowTable rows,
+    PageStoreOptions options
 )
 {
     // Includes generations that were replaced later, whose files may be gone.
@@ -170,7 +171,7 @@ internal sealed class JournalRecovery(
     {
         if (!_mentioned.TryGetValue(number, out Generation? generation))
         {
-            _mentioned[number] = generation = new Generation(number, pageSize);
+            _mentioned[number] = generation = new Generation(number, pageSize, options);
             generations.Reserve(number);
         }
 
@@ -181,21 +182,21 @@ internal sealed class JournalRecovery(
     {
         Generation generation = _mentioned[file.Generation];
         generations.Add(generation);
+        ulong checksum = 0;
         try
         {
             generation.OpenFiles(directory);
-            generation.ReadHashes(file.PageCount);
+            generation.Hashes.Scan(file.PageCount);
+
+            // Ties the hash file, and through it the base file, to the journal's last commit.
+            for (long page = 1; page <= file.PageCount; page++)
+            {
+                checksum = unchecked(checksum + index.Locate(generation, (uint)page, version).Hash);
+            }
         }
         catch (DiskException failure) when (failure.Error == DiskError.NotFound || StoreHealth.IsUnreadable(failure))
         {
             throw health.GiveUp(failure.Message, failure);
-        }
-
-        // Ties the hash file, and through it the base file, to the journal's last commit.
-        ulong checksum = 0;
-        for (long page = 1; page <= file.PageCount; page++)
-        {
-            checksum = unchecked(checksum + index.Locate(generation, (uint)page, version).Hash);
         }
 
         if (checksum != file.Checksum)

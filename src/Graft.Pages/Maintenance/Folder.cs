@@ -178,7 +178,7 @@ internal sealed class Folder(StoreParts parts)
         }
 
         WritePages(generation, frames[..count], segments);
-        WriteHashes(generation, frames[..count]);
+        generation.Hashes.Save(file.PageCount);
         generation.SetPageCount(file.PageCount);
         if (!Planted.FoldedPagesNotFlushed)
         {
@@ -227,20 +227,6 @@ internal sealed class Folder(StoreParts parts)
         }
 
         ArrayPool<byte>.Shared.Return(run);
-    }
-
-    // Nearby hashes are written with one call, together with the unchanged hashes between them.
-    private static void WriteHashes(Generation generation, ReadOnlySpan<(uint Page, ulong Link)> frames)
-    {
-        for (int start = 0, end = 0; start < frames.Length; start = end)
-        {
-            while (end < frames.Length && frames[end].Page - frames[start].Page < PageTable.ChunkPages)
-            {
-                end++;
-            }
-
-            generation.WriteHashes(frames[start].Page, frames[end - 1].Page - frames[start].Page + 1);
-        }
     }
 
     private void Delete(RetiredGeneration retired)

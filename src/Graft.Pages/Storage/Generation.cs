@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using Graft.Storage;
 
 namespace Graft.Pages;
@@ -8,23 +7,21 @@ namespace Graft.Pages;
 /// Any thread may read. <see cref="Newest"/> belongs to the writer. The files and <see cref="Hashes"/> belong to the
 /// thread that stages the generation, and later to the thread that folds.
 /// </remarks>
-internal sealed class Generation(ulong number, int pageSize) : IDisposable
+internal sealed class Generation(ulong number, int pageSize, PageStoreOptions options) : IDisposable
 {
-    private const int HashesPerCall = 16 * PageTable.ChunkPages;
-
     private IDiskFile? _pages;
-    private IDiskFile? _hashes;
+    private HashFile? _hashes;
     private long _baseBytes;
 
     internal ulong Number { get; } = number;
 
     internal int PageSize { get; } = pageSize;
 
-    /// <summary>The link to each page's newest frame in the journal, or zero if it never had one.</summary>
-    internal PageTable Newest { get; } = new();
+    /// <summary>The link to each page's newest frame in the journal, or an older link if it has none.</summary>
+    internal LinkTable Newest { get; } = new(options.ChunkPages);
 
     /// <summary>The hash of each page in the base file.</summary>
-    internal PageTable Hashes { get; } = new();
+    internal HashFile Hashes => _hashes ?? throw new InvalidOperationException("The hash file is not open.");
 
     /// <summary>The base file.</summary>
     internal IDiskFile Pages => _pages ?? throw new InvalidOperationException("The base file is not open.");
@@ -42,8 +39,6 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
     /// <summary>The base file's status after the store last changed it, or null if that is unknown.</summary>
     internal InodeStatus? OwnStatus { get; set; }
 
-    private IDiskFile HashFile => _hashes ?? throw new InvalidOperationException("The hash file is not open.");
-
     public void Dispose()
     {
         _pages?.Dispose();
@@ -57,14 +52,16 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
     internal void CreateFiles(StoreDirectory directory)
     {
         _pages = directory.CreateFile(StoreNames.Base(Number));
-        _hashes = directory.CreateFile(StoreNames.Hashes(Number));
+        string name = StoreNames.Hashes(Number);
+        _hashes = new HashFile(directory.CreateFile(name), directory.PathOf(name), options);
     }
 
     internal void OpenFiles(StoreDirectory directory)
     {
         _pages = directory.Open(StoreNames.Base(Number));
-        _hashes = directory.Open(StoreNames.Hashes(Number));
-        _baseBytes = _pages.Length + _hashes.Length;
+        string name = StoreNames.Hashes(Number);
+        _hashes = new HashFile(directory.Open(name), directory.PathOf(name), options);
+        _baseBytes = _pages.Length + _hashes.File.Length;
         OwnStatus = ReadStatus();
     }
 
@@ -76,56 +73,19 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
         directory.Delete(StoreNames.Hashes(Number));
     }
 
-    /// <summary>
-    /// Loads <see cref="Hashes"/>. The hash file may be shorter, if the journal holds the last pages.
-    /// </summary>
-    internal void ReadHashes(uint pageCount)
-    {
-        byte[] buffer = new byte[Math.Min(pageCount, HashesPerCall) * sizeof(ulong)];
-        for (long done = 0; done < pageCount; done += HashesPerCall)
-        {
-            int count = HashFile.ReadAll(buffer, done * sizeof(ulong)) / sizeof(ulong);
-            for (int i = 0; i < count && done + i < pageCount; i++)
-            {
-                Hashes[(uint)(done + i + 1)] = BinaryPrimitives.ReadUInt64LittleEndian(
-                    buffer.AsSpan(i * sizeof(ulong))
-                );
-            }
-        }
-    }
-
-    /// <summary>Writes the hashes of consecutive pages to the hash file.</summary>
-    internal void WriteHashes(uint first, uint count)
-    {
-        Span<byte> buffer = stackalloc byte[PageTable.ChunkPages * sizeof(ulong)];
-        for (long done = 0; done < count; done += PageTable.ChunkPages)
-        {
-            int pages = (int)Math.Min(count - done, PageTable.ChunkPages);
-            for (int i = 0; i < pages; i++)
-            {
-                BinaryPrimitives.WriteUInt64LittleEndian(
-                    buffer[(i * sizeof(ulong))..],
-                    Hashes[(uint)(first + done + i)]
-                );
-            }
-
-            HashFile.Write(buffer[..(pages * sizeof(ulong))], (first - 1 + done) * sizeof(ulong));
-        }
-    }
-
     /// <summary>Sets the length of both files.</summary>
     internal void SetPageCount(uint count)
     {
         SetLength(Pages, (long)count * PageSize);
-        SetLength(HashFile, (long)count * sizeof(ulong));
+        SetLength(Hashes.File, (long)count * sizeof(ulong));
     }
 
     /// <summary>Writes the hash file of a new base file, without an fsync.</summary>
     internal void Complete(uint pageCount)
     {
-        WriteHashes(1, pageCount);
+        Hashes.Save(pageCount);
         SetPageCount(pageCount);
-        Volatile.Write(ref _baseBytes, Pages.Length + HashFile.Length);
+        Volatile.Write(ref _baseBytes, Pages.Length + Hashes.File.Length);
         (OwnStatus, IsUnflushed) = (ReadStatus(), true);
     }
 
@@ -133,8 +93,8 @@ internal sealed class Generation(ulong number, int pageSize) : IDisposable
     internal void Flush()
     {
         Pages.Flush();
-        HashFile.Flush();
-        Volatile.Write(ref _baseBytes, Pages.Length + HashFile.Length);
+        Hashes.File.Flush();
+        Volatile.Write(ref _baseBytes, Pages.Length + Hashes.File.Length);
     }
 
     private static void SetLength(IDiskFile file, long length)

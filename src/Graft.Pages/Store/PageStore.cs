@@ -169,7 +169,7 @@ internal sealed class PageStore : IDisposable
         return new StagedFile(
             _parts.Directory,
             _parts.Health,
-            new Generation(_parts.Generations.NextNumber(), pageSize)
+            new Generation(_parts.Generations.NextNumber(), pageSize, _parts.Options)
         );
     }
 
@@ -347,7 +347,9 @@ internal sealed class PageStore : IDisposable
             }
 
             var rows = new RowTable();
-            CommitPoint last = new JournalRecovery(directory, health, index, generations, rows).Run(control.Extent);
+            CommitPoint last = new JournalRecovery(directory, health, index, generations, rows, options).Run(
+                control.Extent
+            );
             var journal = new JournalWriter(directory, index, last);
             var flusher = new JournalFlusher(directory, health, control, index, generations, journal);
             directory.Retry(flusher.Flush);

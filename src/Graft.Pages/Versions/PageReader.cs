@@ -4,7 +4,7 @@ namespace Graft.Pages;
 
 /// <summary>
 /// Reads pages from the cache, the journal or a base file. Verifies every page that comes from disk, and gives up the
-/// store if one is damaged. Thread-safe, and takes no lock.
+/// store if one is damaged. Thread-safe.
 /// </summary>
 internal sealed class PageReader(StoreDirectory directory, StoreHealth health, JournalIndex index, PageCache cache)
 {
@@ -15,7 +15,7 @@ internal sealed class PageReader(StoreDirectory directory, StoreHealth health, J
     internal ulong Read(PageVersion version, Generation generation, uint page, Span<byte> destination)
     {
         health.ThrowIfUnusable();
-        PageLocation location = index.Locate(generation, page, version.Number);
+        PageLocation location = Locate(version, generation, page);
         bool isCached = cache.TryRead(generation, page, location.Link, destination);
         if (!isCached)
         {
@@ -44,7 +44,7 @@ internal sealed class PageReader(StoreDirectory directory, StoreHealth health, J
         {
             uint page = first + (uint)done;
             int run = 0;
-            while (done + run < count && index.Locate(generation, page + (uint)run, version.Number).Segment is null)
+            while (done + run < count && Locate(version, generation, page + (uint)run).Segment is null)
             {
                 run++;
             }
@@ -52,7 +52,7 @@ internal sealed class PageReader(StoreDirectory directory, StoreHealth health, J
             Span<byte> bytes = destination.Slice(done * size, Math.Max(run, 1) * size);
             if (run == 0)
             {
-                ReadFromDisk(version, generation, page, index.Locate(generation, page, version.Number), bytes);
+                ReadFromDisk(version, generation, page, Locate(version, generation, page), bytes);
             }
             else
             {
@@ -69,7 +69,7 @@ internal sealed class PageReader(StoreDirectory directory, StoreHealth health, J
     /// <returns>The page's hash.</returns>
     internal ulong ReadUncommitted(Generation generation, uint page, Span<byte> destination)
     {
-        PageLocation location = index.Locate(generation, page, Uncommitted);
+        PageLocation location = Locate(null, generation, page);
         if (!cache.TryRead(generation, page, location.Link, destination))
         {
             ReadFromDisk(null, generation, page, location, destination);
@@ -79,8 +79,7 @@ internal sealed class PageReader(StoreDirectory directory, StoreHealth health, J
     }
 
     /// <summary>Returns the hash of the page that <see cref="ReadUncommitted"/> would read.</summary>
-    internal ulong HashUncommitted(Generation generation, uint page) =>
-        index.Locate(generation, page, Uncommitted).Hash;
+    internal ulong HashUncommitted(Generation generation, uint page) => Locate(null, generation, page).Hash;
 
     /// <summary>Reads a page from a location that cannot be folded during the call.</summary>
     /// <returns>False if the page is damaged.</returns>
@@ -107,6 +106,24 @@ internal sealed class PageReader(StoreDirectory directory, StoreHealth health, J
                 )
                 + " does not match its hash."
         );
+
+    private PageLocation Locate(PageVersion? version, Generation generation, uint page)
+    {
+        try
+        {
+            return index.Locate(generation, page, version?.Number ?? Uncommitted);
+        }
+        catch (ObjectDisposedException) when (version is { IsClosed: true })
+        {
+            throw new PinCanceledException();
+        }
+        catch (DiskException failure)
+        {
+            // A retired file may be truncated once its readers are canceled.
+            version?.ThrowIfClosed();
+            throw health.Fail(failure);
+        }
+    }
 
     private void ReadFromDisk(
         PageVersion? version,
@@ -160,7 +177,10 @@ internal sealed class PageReader(StoreDirectory directory, StoreHealth health, J
         for (int offset = 0; offset < destination.Length; offset += size)
         {
             uint page = first + (uint)(offset / size);
-            if (offset + size > read || PageHash.Of(page, destination.Slice(offset, size)) != generation.Hashes[page])
+            if (
+                offset + size > read
+                || PageHash.Of(page, destination.Slice(offset, size)) != Locate(version, generation, page).Hash
+            )
             {
                 version.ThrowIfClosed();
                 throw Damaged(generation, page, null);

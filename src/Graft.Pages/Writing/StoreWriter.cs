@@ -16,6 +16,7 @@ internal sealed class StoreWriter
 
     private StoreState _committed;
     private Generation[] _committedGenerations;
+    private ulong _firstLink;
 
     internal StoreWriter(StoreParts parts, RowTable rows, Generation[] generations)
     {
@@ -138,6 +139,7 @@ internal sealed class StoreWriter
         _committed = state;
         EndTransaction();
         _parts.Versions.Publish(new PageVersion(state, _committedGenerations, _parts.Reader), retainedBytes);
+        CompactLinks();
         return changesGenerations;
     }
 
@@ -158,6 +160,20 @@ internal sealed class StoreWriter
 
         ResetFiles();
         EndTransaction();
+    }
+
+    // A fold can't do this itself, because the links belong to the writer.
+    private void CompactLinks()
+    {
+        ulong first = Frame.Link(_parts.Index.Segments[0].Number, 0);
+        if (first != _firstLink)
+        {
+            _firstLink = first;
+            foreach (Generation generation in _committedGenerations)
+            {
+                generation.Newest.Compact(first);
+            }
+        }
     }
 
     private void EndTransaction()

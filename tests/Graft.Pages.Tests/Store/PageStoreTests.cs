@@ -37,6 +37,30 @@ public sealed class PageStoreTests
     }
 
     [Fact]
+    public void An_outdated_page_is_detected_even_if_its_hash_on_disk_is_outdated_too()
+    {
+        using PageStore store = OpenWithPages(12);
+        store.Fold();
+        SimulatedDisk before = _disk.Fork();
+        CommitMany(store, 1);
+        store.Fold();
+        using PagePin pin = store.Pin(PinKind.Protected);
+
+        // Displaces page 1 and its hash from the caches.
+        Assert.Equal(0, FirstByte(pin, 10) + FirstByte(pin, 11) + FirstByte(pin, 12));
+        foreach (string path in before.VisibleFiles.Where(path => path.Contains("base-", StringComparison.Ordinal)))
+        {
+            using IDiskFile old = before.Open(path, DiskAccess.ReadWrite);
+            using IDiskFile current = _disk.Open(path, DiskAccess.ReadWrite);
+            byte[] bytes = new byte[old.Length];
+            Assert.True(old.TryReadFully(bytes, 0));
+            current.Write(bytes, 0);
+        }
+
+        Assert.True(Assert.Throws<PageStoreException>(() => FirstByte(pin, 1)).IsStateLost);
+    }
+
+    [Fact]
     public void The_limit_on_retained_journal_cancels_only_the_oldest_query()
     {
         using PageStore store = OpenWithPages(4);

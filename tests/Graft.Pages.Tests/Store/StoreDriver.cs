@@ -39,6 +39,8 @@ internal sealed class StoreDriver(SimulatedDisk disk, PageStoreOptions options, 
             FoldBytes = 12 * pageSize,
             RetainedBytesMax = 40 * pageSize,
             CacheBytes = 3 * pageSize,
+            ChunkPages = 4,
+            HashCacheBytes = 4 * sizeof(ulong),
             DirtyBytesMax = 3 * pageSize,
         };
 
