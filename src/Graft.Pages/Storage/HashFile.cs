@@ -58,14 +58,16 @@ internal sealed class HashFile(IDiskFile file, string path, PageStoreOptions opt
         foreach (Chunk chunk in _chunks.OfType<Chunk>())
         {
             int length = LengthOf(chunk.Index, pageCount);
-            if (chunk.IsChanged || chunk.Length > length)
+            if (length == 0)
             {
-                byte[] bytes = Change(chunk);
-                if (length > 0)
+                lock (_gate)
                 {
-                    file.Write(bytes.AsSpan(0, length), OffsetOf(chunk.Index));
+                    (chunk.Bytes, chunk.Length, chunk.IsChanged) = (null, 0, false);
                 }
-
+            }
+            else if (chunk.IsChanged || chunk.Length > length)
+            {
+                file.Write(Change(chunk).AsSpan(0, length), OffsetOf(chunk.Index));
                 MarkSaved(chunk, length);
             }
         }
