@@ -78,6 +78,7 @@ public sealed class IndexMergeTests
     [InlineData("fts3")]
     [InlineData("fts4")]
     [InlineData("fts5")]
+    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Random_index_writes_and_alterations_do_not_depend_on_batching(string module)
     {
         string[] statements =
@@ -92,20 +93,36 @@ public sealed class IndexMergeTests
             "INSERT INTO g(g) VALUES ('merge=2,2')",
             "SAVEPOINT s",
             "ROLLBACK TO s",
+            "ROLLBACK; BEGIN",
+            "INSERT OR ROLLBACK INTO t(a) VALUES (1)",
+            "CREATE VIRTUAL TABLE h USING fts4(a); DROP TABLE h",
             Add,
             "ALTER TABLE t DROP COLUMN b",
             "ALTER TABLE t RENAME COLUMN a TO a",
         ];
         var random = new Random(1);
-        string Draw(int number) =>
+        string draw(int number) =>
             $"BEGIN; {string.Join("; ", random.GetItems(statements, 1 + (number % 5)))}; {Record}; COMMIT";
         foreach (SqlRules rules in RuleSets.All)
         {
-            for (int round = 0; round < TestTier.Size(quick: 4, all: 4, soak: 40); round++)
+            foreach (bool isInteractive in new[] { false, true })
             {
-                string[] texts = ["CREATE VIRTUAL TABLE g USING fts3(a)", .. Enumerable.Range(0, 60).Select(Draw)];
-                await AssertBatchingHasNoEffectAsync(rules, ScriptOf(module, texts, isOne: false));
+                string[] texts = ["CREATE VIRTUAL TABLE g USING fts3(a)", .. Enumerable.Range(0, 40).Select(draw)];
+                await AssertBatchingHasNoEffectAsync(rules, ScriptOf(module, texts, isOne: false), isInteractive);
             }
+        }
+    }
+
+    [Theory]
+    [InlineData("fts3", Merge, $"{Insert}; {Add}")]
+    [InlineData("fts4", Insert, "ROLLBACK TO missing")]
+    [InlineData("fts3", "CREATE VIRTUAL TABLE g USING fts5(a)", $"{Insert}; ROLLBACK TO missing; {Insert}")]
+    public async Task An_interactive_transaction_does_not_depend_on_batching(string module, string earlier, string sql)
+    {
+        foreach (SqlRules rules in RuleSets.All)
+        {
+            SqlRequest[] script = ScriptOf(module, [earlier, $"BEGIN; {sql}; {Record}; COMMIT"], isOne: false);
+            await AssertBatchingHasNoEffectAsync(rules, script, isInteractive: true);
         }
     }
 
@@ -178,21 +195,47 @@ public sealed class IndexMergeTests
         Assert.Equal(digests[1], digests[0]);
     }
 
-    private static async Task AssertBatchingHasNoEffectAsync(SqlRules rules, SqlRequest[] script)
+    private static async Task AssertBatchingHasNoEffectAsync(
+        SqlRules rules,
+        SqlRequest[] script,
+        bool isInteractive = false
+    )
     {
         await using TestDatabase each = await TestDatabase.OpenAsync(options => options with { Rules = rules });
         await using TestDatabase together = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+        var commands = new List<ReadOnlyMemory<byte>>();
         var expected = new List<string>();
         foreach (SqlRequest request in script)
         {
-            expected.Add(TestDatabase.Text((await each.ExecuteAsync(request))[0]));
+            byte[] command = SqlWire.Encode(request);
+            if (
+                isInteractive
+                && rules.Number > 1
+                && request.Statements[0].Sql.Split("; ") is ["BEGIN", .. var calls, _]
+            )
+            {
+                using TestTransaction transaction = await TestTransaction.BeginAsync(each, rules: rules);
+                foreach (string call in calls.Where(call => !call.Contains("OR ROLLBACK", StringComparison.Ordinal)))
+                {
+                    transaction.Execute(call);
+                }
+
+                command = transaction.Run.WhyNotCommit() is null ? transaction.Run.Command() : command;
+            }
+
+            commands.Add(command);
+            expected.Add(Describe((await each.ApplyCommandsAsync(command))[0]));
+            await each.CommitAsync();
         }
 
-        SqlAnswer[] answers = await together.ExecuteAsync(script);
+        ReadOnlyMemory<byte>[] answers = await together.ApplyCommandsAsync([.. commands]);
+        await together.CommitAsync();
 
-        Assert.Equal(expected, answers.Select(TestDatabase.Text));
+        Assert.Equal(expected, answers.Select(Describe));
         Assert.Equal(await each.DigestAsync(), await together.DigestAsync());
     }
+
+    private static string Describe(ReadOnlyMemory<byte> answer) => TestDatabase.Text(SqlWire.DecodeAnswer(answer));
 
     private static SqlRequest[] ScriptOf(string module, string[] texts, bool isOne)
     {

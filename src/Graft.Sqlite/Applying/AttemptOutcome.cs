@@ -32,6 +32,9 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     /// <summary>Whether the entry must be rolled back and run again, such as at a higher value level.</summary>
     internal bool MustRetry { get; set; }
 
+    /// <summary>Whether other nodes may not need that retry, so that it must have no effect on the result.</summary>
+    internal bool IsLocalRetry { get; private set; }
+
     /// <summary>Whether this attempt is rolled back regardless of its statements' results.</summary>
     internal bool IsAbandoned => Lost is not null || MustRetry || Refusal is not null;
 
@@ -41,8 +44,14 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     {
         Answer.Begin(progress.Head.AnswerBytesMax);
         (Lost, Refusal, RefusalCode) = (null, null, 0);
-        (Item, HasFailed, MustRetry) = (0, false, false);
+        (Item, HasFailed, MustRetry, IsLocalRetry) = (0, false, false, false);
     }
+
+    /// <summary>
+    /// Repeats an entry that has been affected by the indexes that earlier entries of this node's batch wrote. The next
+    /// attempt doesn't inherit those indexes (<see cref="IndexMerges"/>).
+    /// </summary>
+    internal void RetryLocally() => (MustRetry, IsLocalRetry) = (true, true);
 
     // Called between statements. After an I/O error, SQLite may roll back the batch's transaction without reporting the
     // error, and the next statement would run in autocommit mode.

@@ -103,17 +103,19 @@ internal sealed class EmulatedTransaction(
             return;
         }
 
-        if (traits.HasFlag(StatementTraits.RollsBackTo))
-        {
-            session.Single.FinishIndexes();
-        }
-
+        bool dependsOnBatch = traits.HasFlag(StatementTraits.RollsBackTo) && session.Single.FinishIndexes();
         int code = Savepoint.Step(session, statement);
         if (code != ResultCode.Done)
         {
             string message = session.Connection.Message;
             statement.Reset();
             outcome.FailOrThrow(code, message);
+            if (dependsOnBatch)
+            {
+                // The savepoint doesn't exist, so nothing has undone the writes to the indexes.
+                outcome.RetryLocally();
+            }
+
             return;
         }
 

@@ -219,10 +219,11 @@ internal sealed class StatementRunner(
     {
         bool hasChanged = session.Single.PrepareIndexes(out bool dependsOnBatch);
         changes.Count = hasChanged ? 1 : changes.Count;
+        if (dependsOnBatch)
+        {
+            outcome.RetryLocally();
+        }
 
-        // The flush can't be undone alone, and the next attempt won't need it. Under rule set 2, the counters are the
-        // same either way, whereas retrying an interactive transaction would change the levels of its later calls.
-        outcome.MustRetry |= dependsOnBatch && (session.Rules.KeepsLevels || !progress.IsInteractive);
         return hasChanged;
     }
 

@@ -18,7 +18,7 @@ internal sealed class FtsSegmentLossDetector
     // The shadow tables that were written, each with the range of its new rowids.
     private readonly Dictionary<string, (long First, long Last)> _written = new(StringComparer.Ordinal);
 
-    /// <summary>Whether an index may have been created since the last commit.</summary>
+    /// <summary>Whether the running entry may have created an index.</summary>
     internal bool HasNewIndex { get; set; }
 
     internal void Begin()

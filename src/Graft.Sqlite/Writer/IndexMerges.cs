@@ -58,10 +58,12 @@ internal sealed class IndexMerges
 
     /// <summary>Turns automerge off in the written indexes before a rollback.</summary>
     /// <param name="session">The session that wrote them. The writes made here must be rolled back too.</param>
-    internal void TurnOff(WriterSession session)
+    /// <returns>Whether an index was written only because of earlier entries.</returns>
+    internal bool TurnOff(WriterSession session)
     {
-        SendToInherited(session, "automerge=0");
+        int inherited = SendToInherited(session, "automerge=0");
         SendCommand(session, _written, "automerge=0");
+        return inherited > 0;
     }
 
     /// <summary>

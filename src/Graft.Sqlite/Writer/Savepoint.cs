@@ -37,7 +37,8 @@ internal sealed class Savepoint
     /// Flushes newly created full-text indexes before a rollback. An index whose creation is rolled back would
     /// otherwise flush later, into tables that no longer exist, and SQLite would reject the next savepoint.
     /// </summary>
-    internal void FinishIndexes()
+    /// <returns>Whether an index was written only because of earlier entries.</returns>
+    internal bool FinishIndexes()
     {
         _session.Hooks.Settings.AreStale = true;
         if (_session.Hooks.Pieces.HasNewIndex)
@@ -45,7 +46,7 @@ internal sealed class Savepoint
             WriteIndexes();
         }
 
-        RunHidden(_session.Hooks.Merges.TurnOff);
+        return RunHidden(_session.Hooks.Merges.TurnOff);
     }
 
     /// <summary>
@@ -59,16 +60,14 @@ internal sealed class Savepoint
     /// <returns>Whether the statement must report that insert as its change.</returns>
     internal unsafe bool PrepareIndexes(out bool dependsOnBatch)
     {
-        (int Inherited, int Own) flushed = default;
-        RunHidden(session => flushed = session.Hooks.Merges.LoadSetting(session));
-        dependsOnBatch = flushed.Inherited > 0;
-        int changes = flushed.Inherited + flushed.Own;
-        if (changes == 0 || _session.Rules.MergesByCommand)
+        (int inherited, int own) = RunHidden(_session.Hooks.Merges.LoadSetting);
+        dependsOnBatch = inherited > 0;
+        if (own == 0 || _session.Rules.MergesByCommand)
         {
             return false;
         }
 
-        _session.Hooks.Uncount(-changes);
+        _session.Hooks.Uncount(-own);
         _session.Connection.Library.SetLastInsertRowId(_session.Connection.Handle, 0);
         return true;
     }
@@ -99,14 +98,15 @@ internal sealed class Savepoint
     }
 
     // Runs internal work without changing the counters that clients see.
-    private unsafe void RunHidden(Action<WriterSession> work)
+    private unsafe T RunHidden<T>(Func<WriterSession, T> work)
     {
         SqliteConnection connection = _session.Connection;
         EntryState before = _session.Hooks.State();
-        work(_session);
+        T result = work(_session);
         _session.Hooks.SawAutomerge = before.SawAutomerge;
         _session.Hooks.RestoreTotalChanges(before.TotalChanges);
         connection.Library.SetLastInsertRowId(connection.Handle, before.LastRowId);
+        return result;
     }
 
     private void Run(SqliteStatement statement)

@@ -156,6 +156,7 @@ internal sealed unsafe partial class WriterHooks : IDisposable
         _shown = default;
         SawLastRowId = false;
         SawAutomerge = false;
+        Pieces.HasNewIndex = false;
         Merges.BeginEntry();
     }
 

@@ -317,7 +317,7 @@ internal sealed class WriterSession : IDisposable
     {
         ThrowIfFileFailed();
         DeferredKeys.Commit(_batch.Commit);
-        (SchemaChanged, Hooks.Pieces.HasNewIndex) = (false, false);
+        SchemaChanged = false;
         Hooks.Merges.Forget();
     }
 
