@@ -107,7 +107,7 @@ internal sealed class NodeDouble : IDisposable
         _process.ErrorDataReceived += (_, line) => Append(_errors, line.Data);
         _process.BeginOutputReadLine();
         _process.BeginErrorReadLine();
-        Assert.True(_listener.Poll(HangLimit.Duration, SelectMode.SelectRead), $"It didn't start. {Errors}");
+        Assert.True(_listener.WaitForConnection(), $"It didn't start. {Errors}");
         _node = _listener.Accept();
         if (lease > TimeSpan.Zero)
         {

@@ -35,7 +35,7 @@ internal sealed class TypedLine : IDisposable
                 Environment = { ["WHO"] = "the client", ["GRAFT"] = $"dotnet\n{tool}\nexec\n{_socket}\n--" },
             }
         )!;
-        Assert.True(listener.Poll(HangLimit.Duration, SelectMode.SelectRead), "It didn't connect.");
+        Assert.True(listener.WaitForConnection(), "It didn't connect.");
         using Socket connection = listener.Accept();
         node.Execute(connection);
     }
