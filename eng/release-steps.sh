@@ -54,7 +54,7 @@ deployed=('*.ApplicationTests' '*.PodTests' '*.ManyGroupsTests')
 end_to_end_step long-large 'Large databases and transactions' --filter-class "${large[@]}"
 end_to_end_step long-deployments 'Real applications, pods and many groups' --filter-class "${deployed[@]}"
 end_to_end_step long-packages 'The packages, the image and Native AOT' \
-  --filter-trait Job=Packages --max-threads "$(core_count)"
+  --filter-trait Job=Packages --max-threads "$(getconf _NPROCESSORS_ONLN)"
 end_to_end_step long-other-processes 'The remaining end-to-end tests' \
   --filter-not-trait Job=Packages --filter-not-class "${large[@]}" "${deployed[@]}"
 while read -r release; do
