@@ -117,6 +117,13 @@ internal sealed class ShellConnection : IAsyncDisposable
                 }
 
                 at += response.Failure is { Item: >= 0 } failure ? failure.Item + 1 : next.Length;
+                if (response.Failure is { Item: > 0 })
+                {
+                    // The statements before the failed one remain in the transaction, and may have returned rows.
+                    SqlResult[] earlier = [.. response.First.Results.TakeWhile(static each => each is not SqlFailure)];
+                    await report(new SqlAnswer(earlier, 0, null), "");
+                }
+
                 if (response.Failure is not null || !next[0].Info.IsControl)
                 {
                     await report(response.First, all[at - 1].Statement.Sql);

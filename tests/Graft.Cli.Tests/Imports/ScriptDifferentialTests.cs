@@ -26,9 +26,13 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
                     .Where(ConnectionScript.IsError)
                     .Select(static line => line.Split('[')[0].TrimEnd())
             );
-            Assert.Equal(
-                script.Outcomes.Where(static each => each.Length > 0 && !ConnectionScript.IsError(each)),
-                shell.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            string[] rows =
+            [
+                .. script.Outcomes.Where(static each => each.Length > 0 && !ConnectionScript.IsError(each)),
+            ];
+            Assert.True(
+                rows.SequenceEqual(shell.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries)),
+                $"Seed {seed}:\n{script.Text}SQLite: {string.Join('\n', rows)}\nGraft: {shell.Out}{shell.Error}"
             );
             await AssertContentsAsync(script);
         }
@@ -88,6 +92,20 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
         );
 
         await AssertContentsAsync(before);
+    }
+
+    [Fact]
+    public async Task The_rows_of_a_write_are_printed_although_the_next_write_fails()
+    {
+        const string Insert = "INSERT INTO p VALUES (7, 0) RETURNING id;";
+        await server.WriteAsync(ConnectionScript.Reset);
+
+        TestTerminal shell = await server.ShellAsync(
+            FailureCode.Sql,
+            $"{Plain}.bail off\nBEGIN;{Insert}{Insert}COMMIT;"
+        );
+
+        Assert.Equal("7\n", shell.Out);
     }
 
     [Fact]
