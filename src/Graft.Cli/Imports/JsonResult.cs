@@ -27,7 +27,7 @@ internal sealed class JsonResult
             ? [.. types.EnumerateObject().Select(static type => type.Value.ToString())]
             : [.. Items(result, "types").Select(static type => type.ToString())];
         Rows = Items(result, "rows").Concat(Items(result, "values"));
-        _isExact = Has(root, "apiVersion");
+        _isExact = Has(root, "apiVersion") || Member(result, "typing").ToString() == "lossless";
         _isStreamed = Has(root, "item");
     }
 

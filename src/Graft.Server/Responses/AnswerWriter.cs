@@ -273,6 +273,7 @@ internal sealed class AnswerWriter
         }
 
         _json.EndObject();
+        shape.WriteTyping(_json);
         _json.Name("rows");
         _json.BeginArray();
         for (int i = 0; i < rows.Count; i++)

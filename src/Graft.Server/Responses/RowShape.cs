@@ -45,11 +45,22 @@ internal sealed class RowShape
         return new RowShape(names, types, kinds, form.Typing);
     }
 
-    /// <summary>Writes the column names and types as two object members.</summary>
+    /// <summary>Writes the column names and types as object members.</summary>
     internal void WriteHead(GoJson json)
     {
         WriteTexts(json, "columns", Names);
         WriteTexts(json, "types", Types);
+        WriteTyping(json);
+    }
+
+    /// <summary>Marks a lossless result. Its values alone don't always show a reader that strings are text.</summary>
+    internal void WriteTyping(GoJson json)
+    {
+        if (_typing == ValueEncoding.Lossless)
+        {
+            json.Name("typing");
+            json.Text("lossless");
+        }
     }
 
     /// <summary>Writes a row as an array.</summary>

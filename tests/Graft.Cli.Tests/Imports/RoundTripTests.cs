@@ -107,6 +107,9 @@ public sealed class RoundTripTests(ImportServer server) : IClassFixture<ImportSe
 
         await ImportAsync("t.jsonl", await QueryAsync("-o", "jsonl"));
         await ImportAsync("t.json", await QueryAsync("--json"));
+        await ImportAsync("t.json", await server.GetAsync(Lossless));
+        await ImportAsync("t.json", await server.GetAsync($"{Lossless}&associative"));
+        await ImportAsync("t.ndjson", await server.GetAsync($"{Lossless}&format=ndjson"));
         await ImportDownloadsAsync(isMixed: true);
     }
 

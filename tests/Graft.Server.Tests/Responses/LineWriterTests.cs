@@ -24,7 +24,7 @@ public sealed class LineWriterTests
 
         Assert.Equal(
             """
-            {"item":0,"columns":["id"],"types":["integer"]}
+            {"item":0,"columns":["id"],"types":["integer"],"typing":"lossless"}
             [1]
             [{"$integer":"9223372036854775807"}]
             {"item":1,"last_insert_id":2,"rows_affected":3}

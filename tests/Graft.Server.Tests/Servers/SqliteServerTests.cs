@@ -246,7 +246,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
         );
 
         Assert.Equal(
-            """200 {"results":[{"columns":["a"],"types":["integer"],"values":[["""
+            """200 {"results":[{"columns":["a"],"types":["integer"],"typing":"lossless","values":[["""
                 + """{"$integer":"9007199254740993"}],[{"$real":"1.0"}],[{"$real":"-Infinity"}],["""
                 + """{"$blob":"AP8="}],[{"$text":"/wA="}],["x'00'"],[null]]}]}""",
             await Client.GetAsync("/db/query?typing=lossless&q=SELECT+a+FROM+t")
