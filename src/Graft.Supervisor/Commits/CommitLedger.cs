@@ -20,6 +20,7 @@ internal sealed class CommitLedger
     private uint _openFrame;
     private FrameHeader _openHeader;
     private ulong _openSalt;
+    private ulong _openChecksum;
 
     // Whether another transaction has written a frame since the open commit.
     private bool _isOpenFollowed;
@@ -53,10 +54,7 @@ internal sealed class CommitLedger
 
     /// <summary>Whether a committed state ends with the open commit.</summary>
     internal bool EndsWithOpenCommit(in WalState now) =>
-        HasOpenCommit
-        && now.Salt == _openSalt
-        && now.Frames == _openFrame
-        && (_openHeader.Checksum == 0 || now.Checksum == _openHeader.Checksum);
+        HasOpenCommit && now.Salt == _openSalt && now.Frames == _openFrame && now.Checksum == _openChecksum;
 
     /// <summary>Marks a range of pages as stale, including both ends.</summary>
     internal void MarkStale(long first, long last)
@@ -112,9 +110,9 @@ internal sealed class CommitLedger
     }
 
     /// <summary>Records that the copy also includes a transaction whose last page is about to be written.</summary>
-    internal void Open(ulong salt, uint frame, in FrameHeader header, PageBitmap pages)
+    internal void Open(ulong salt, uint frame, in FrameHeader header, ulong checksum, PageBitmap pages)
     {
-        (_openSalt, _openFrame, _openHeader, _isOpenFollowed) = (salt, frame, header, false);
+        (_openSalt, _openFrame, _openHeader, _openChecksum, _isOpenFollowed) = (salt, frame, header, checksum, false);
         _openPages.Add(pages);
     }
 
@@ -137,7 +135,8 @@ internal sealed class CommitLedger
         && (header.Page, header.Commit) == (_openHeader.Page, _openHeader.Commit);
 
     /// <summary>Extends the open commit by a frame that repeats its last page.</summary>
-    internal void AddPadding(uint frame, in FrameHeader header) => (_openFrame, _openHeader) = (frame, header);
+    internal void AddPadding(uint frame, in FrameHeader header) =>
+        (_openFrame, _openHeader, _openChecksum) = (frame, header, header.Checksum);
 
     private void DoubtOpenCommit()
     {

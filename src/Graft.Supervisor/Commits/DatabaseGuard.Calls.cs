@@ -366,6 +366,7 @@ internal sealed partial class DatabaseGuard
 
         // If the writer has exited, the next one may have overwritten the frames' headers.
         WalState before = _wal.ReadTransaction(frame, _pages.Transaction);
+        ulong checksum = header.Checksum != 0 ? header.Checksum : _wal.ComputeChecksum(before, frame, bytes);
         if (!_calls.IsHeld(call))
         {
             return true;
@@ -376,8 +377,7 @@ internal sealed partial class DatabaseGuard
             _tracker.Settle(before);
         }
 
-        // A checkpoint that was in progress during the last audit may have left foreign pages in the main file.
-        if (_tracker.HasLostFrames || (Has(Conditions.AuditAtReset) && FindBackfilled() > _backfilledAtAudit))
+        if (_tracker.HasLostFrames)
         {
             Set(Conditions.Suspect, true);
             return false;
@@ -391,7 +391,7 @@ internal sealed partial class DatabaseGuard
         }
 
         _pages.SelectTransaction(header.Commit, bytes);
-        Begin(Purpose.WalCommit, call, header);
+        Begin(Purpose.WalCommit, call, header, checksum);
         return true;
     }
 
@@ -435,7 +435,7 @@ internal sealed partial class DatabaseGuard
         if (isAccepted)
         {
             OnCommitted();
-            _ledger.Open(_wal.Salt, frame, commit.Header, _pages.TransactionPages);
+            _ledger.Open(_wal.Salt, frame, commit.Header, commit.Checksum, _pages.TransactionPages);
             _tracker.OnOpened();
             WriteLastPage(commit.Call, frame);
         }

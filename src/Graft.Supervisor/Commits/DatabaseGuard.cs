@@ -134,6 +134,9 @@ internal sealed partial class DatabaseGuard
     /// </summary>
     internal bool AwaitsFirstRollback => !IsReplicated && !_journal.IsInTransaction && HasHotJournal;
 
+    /// <inheritdoc cref="CommitLedger.IsStale"/>
+    internal bool IsStale => _ledger.IsStale;
+
     /// <summary>Whether the cluster has a copy of the database.</summary>
     internal bool IsReplicated => _ledger.Pages > 0;
 
@@ -391,7 +394,7 @@ internal sealed partial class DatabaseGuard
         {
             _reports.ReportForeign("has a write-ahead log that the application didn't write");
         }
-        else if (change == MainFile.Change.Modified || _tracker.HasLostFrames)
+        else if (change == MainFile.Change.Modified || _tracker.HasLostFrames || HasUnauditedCheckpoint())
         {
             _tracker.HasLostFrames = false;
             Set(Conditions.Suspect, true);
@@ -428,6 +431,9 @@ internal sealed partial class DatabaseGuard
         Begin(Purpose.FullAudit);
     }
 
+    // A checkpoint that was in progress during the last audit may have left foreign pages in the main file.
+    private bool HasUnauditedCheckpoint() => Has(Conditions.AuditAtReset) && FindBackfilled() > _backfilledAtAudit;
+
     private uint FindBackfilled() =>
         _ledger.Base.Frames > 0
         && _wal.IsIndexLive
@@ -462,10 +468,16 @@ internal sealed partial class DatabaseGuard
 
     private bool CanSend(int pageSize) => !_settings.IsOldNode || !IsReplicated || pageSize == _ledger.PageSize;
 
-    private void Begin(Purpose purpose, in HeldCall call = default, in FrameHeader header = default, int error = 0)
+    private void Begin(
+        Purpose purpose,
+        in HeldCall call = default,
+        in FrameHeader header = default,
+        ulong checksum = 0,
+        int error = 0
+    )
     {
         _reports.Announce(_pages.PageSize, _main.Ownership);
-        _exchange = new Exchange(purpose, _node.TakeNumber(), call, header) { Error = error };
+        _exchange = new Exchange(purpose, _node.TakeNumber(), call, header, checksum) { Error = error };
         SendParts();
     }
 
@@ -541,7 +553,14 @@ internal sealed partial class DatabaseGuard
     /// <param name="Number">The number that the decision refers to.</param>
     /// <param name="Call">The call that completes the commit, if any.</param>
     /// <param name="Header">The last frame's header, for a WAL commit.</param>
-    private readonly record struct Exchange(Purpose Purpose, ulong Number, HeldCall Call, FrameHeader Header)
+    /// <param name="Checksum">The checksum that the frame has once the commit is complete.</param>
+    private readonly record struct Exchange(
+        Purpose Purpose,
+        ulong Number,
+        HeldCall Call,
+        FrameHeader Header,
+        ulong Checksum
+    )
     {
         internal bool HasParts { get; init; }
 

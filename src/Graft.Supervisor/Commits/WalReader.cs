@@ -180,6 +180,28 @@ internal sealed class WalReader(IDatabaseFiles files)
         return before;
     }
 
+    /// <summary>
+    /// Computes the checksum of a commit whose last page isn't written yet. If a transaction has rewritten a page,
+    /// SQLite fills in the checksums only afterwards (walRewriteChecksums in wal.c).
+    /// </summary>
+    internal ulong ComputeChecksum(in WalState before, uint last, ReadOnlySpan<byte> lastPage)
+    {
+        byte[] bytes = new byte[FrameHeader.Size + PageSize];
+        ulong checksum = before.Frames == 0 ? _headerChecksum : before.Checksum;
+        for (uint frame = before.Frames + 1; frame <= last; frame++)
+        {
+            files.Read(FileRole.Wal, OffsetOf(frame), bytes);
+            checksum = WalChecksum.Add(checksum, bytes.AsSpan(0, 8), _isBigEndian);
+            checksum = WalChecksum.Add(
+                checksum,
+                frame < last ? bytes.AsSpan(FrameHeader.Size) : lastPage,
+                _isBigEndian
+            );
+        }
+
+        return checksum;
+    }
+
     /// <summary>Prepares <see cref="FindFrame"/> for a state of this WAL.</summary>
     internal void Index(in WalState state)
     {

@@ -4,10 +4,6 @@ namespace Graft.Supervisor;
 /// Updates the ledger from the WAL's committed state: decides whether the open commit took effect, and finds commits
 /// that didn't pass through the supervisor.
 /// </summary>
-/// <remarks>
-/// If a process outside the run commits in the milliseconds after a commit was abandoned, and both commits end at the
-/// same frame without a checksum, the new commit is mistaken for the abandoned one. The audit finds that difference.
-/// </remarks>
 internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedger ledger)
 {
     private ulong _knownSalt;

@@ -37,6 +37,14 @@ public sealed class ModelTests
     }
 
     [Fact]
+    public void A_file_that_is_copied_over_during_a_checkpoint_never_reaches_the_replicas() =>
+        Assert.Null(Record.Exception(() => Run(new ModelWorld(1891, 512, hasOutsiders: true, history: null))));
+
+    [Fact]
+    public void An_outside_commit_is_not_mistaken_for_an_abandoned_one_of_the_same_length() =>
+        Assert.Null(Record.Exception(() => Run(new ModelWorld(5174, 512, hasOutsiders: true, history: null))));
+
+    [Fact]
     public void A_commit_that_fails_locally_is_reverted_before_the_writer_gets_the_error()
     {
         int reverted = 0;

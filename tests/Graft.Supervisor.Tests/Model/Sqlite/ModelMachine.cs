@@ -206,7 +206,12 @@ internal sealed class ModelMachine : IHeldCalls
     // The audit can't check pages that are waiting to be replicated, so the other file appears only while none are.
     private void CopyOver()
     {
-        if (Guard.IsUnsettled || Files.FindLock(SqliteLock.Database) == LockKind.Write || ReadAtRest() is null)
+        if (
+            Guard.IsUnsettled
+            || Guard.IsStale
+            || Files.FindLock(SqliteLock.Database) == LockKind.Write
+            || ReadAtRest() is null
+        )
         {
             return;
         }
