@@ -54,7 +54,10 @@ internal sealed class CommitLedger
 
     /// <summary>Whether a committed state ends with the open commit.</summary>
     internal bool EndsWithOpenCommit(in WalState now) =>
-        HasOpenCommit && now.Salt == _openSalt && now.Frames == _openFrame && now.Checksum == _openChecksum;
+        HasOpenCommit
+        && now.Salt == _openSalt
+        && now.Frames == _openFrame
+        && (_openChecksum == 0 || now.Checksum == _openChecksum);
 
     /// <summary>Marks a range of pages as stale, including both ends.</summary>
     internal void MarkStale(long first, long last)

@@ -184,8 +184,15 @@ internal sealed class WalReader(IDatabaseFiles files)
     /// Computes the checksum of a commit whose last page isn't written yet. If a transaction has rewritten a page,
     /// SQLite fills in the checksums only afterwards (walRewriteChecksums in wal.c).
     /// </summary>
+    /// <returns>Zero for a transaction so large that reading it would delay the renewal of the lease.</returns>
     internal ulong ComputeChecksum(in WalState before, uint last, ReadOnlySpan<byte> lastPage)
     {
+        const int BytesMax = 16 << 20;
+        if ((long)(last - before.Frames) * PageSize > BytesMax)
+        {
+            return 0;
+        }
+
         byte[] bytes = new byte[FrameHeader.Size + PageSize];
         ulong checksum = before.Frames == 0 ? _headerChecksum : before.Checksum;
         for (uint frame = before.Frames + 1; frame <= last; frame++)

@@ -4,6 +4,10 @@ namespace Graft.Supervisor;
 /// Updates the ledger from the WAL's committed state: decides whether the open commit took effect, and finds commits
 /// that didn't pass through the supervisor.
 /// </summary>
+/// <remarks>
+/// A very large commit may have no checksum (<see cref="WalReader.ComputeChecksum"/>). If it is abandoned, and an
+/// outside process commits exactly as many frames within milliseconds, only the audit finds the difference.
+/// </remarks>
 internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedger ledger)
 {
     private ulong _knownSalt;
