@@ -117,7 +117,7 @@ internal sealed class ShellConnection : IAsyncDisposable
                 }
 
                 at += response.Failure is { Item: >= 0 } failure ? failure.Item + 1 : next.Length;
-                if (response.Failure is { Item: > 0 })
+                if (response.Failure is { Item: > 0 } && IsOrdinary(response.Failure))
                 {
                     // The statements before the failed one remain in the transaction, and may have returned rows.
                     SqlResult[] earlier = [.. response.First.Results.TakeWhile(static each => each is not SqlFailure)];
