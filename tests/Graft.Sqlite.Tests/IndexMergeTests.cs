@@ -114,7 +114,7 @@ public sealed class IndexMergeTests
     }
 
     [Theory]
-    [InlineData("fts3", Merge, $"{Insert}; {Add}")]
+    [InlineData("fts3", $"{Merge}; {Insert}; {Insert}", $"{Insert}; {Add}")]
     [InlineData("fts4", Insert, "ROLLBACK TO missing")]
     [InlineData("fts3", "CREATE VIRTUAL TABLE g USING fts5(a)", $"{Insert}; ROLLBACK TO missing; {Insert}")]
     public async Task An_interactive_transaction_does_not_depend_on_batching(string module, string earlier, string sql)

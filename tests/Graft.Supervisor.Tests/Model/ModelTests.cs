@@ -41,8 +41,26 @@ public sealed class ModelTests
         Assert.Null(Record.Exception(() => Run(new ModelWorld(1891, 512, hasOutsiders: true, history: null))));
 
     [Fact]
-    public void An_outside_commit_is_not_mistaken_for_an_abandoned_one_of_the_same_length() =>
-        Assert.Null(Record.Exception(() => Run(new ModelWorld(5174, 512, hasOutsiders: true, history: null))));
+    public void A_commit_whose_header_has_no_checksum_is_told_from_another_of_the_same_length()
+    {
+        const int PageSize = 512;
+        const ulong Salt = 7;
+        var files = new ModelFiles([], []) { IsDiskFull = static () => false };
+        ModelFile file = files.Create(FileRole.Wal);
+        file.Write(0, ModelFormat.WalHeader(PageSize, Salt));
+        var wal = new WalReader(files);
+        Assert.True(wal.Load());
+        ulong checksum = wal.Recover(default).Checksum;
+        byte[] page = [.. Enumerable.Repeat((byte)1, PageSize)];
+        file.Write(wal.OffsetOf(1), [.. ModelFormat.FrameHeader(1, 0, Salt, page, ref checksum), .. page]);
+        file.Write(wal.OffsetOf(2), [.. ModelFormat.FrameHeader(2, 2, Salt, page, ref checksum)[..8], .. new byte[16]]);
+        var ledger = new CommitLedger();
+
+        ledger.Open(Salt, 2, wal.ReadHeader(2), wal.ComputeChecksum(default, 2, page), new PageBitmap());
+
+        Assert.True(ledger.EndsWithOpenCommit(new WalState(Salt, checksum, 2, 2)));
+        Assert.False(ledger.EndsWithOpenCommit(new WalState(Salt, checksum ^ 1, 2, 2)));
+    }
 
     [Fact]
     public void A_commit_that_fails_locally_is_reverted_before_the_writer_gets_the_error()
