@@ -17,7 +17,7 @@ public sealed class IndexMergeTests
     private const string MergeAndFail = "INSERT INTO f(f) VALUES ('merge=2,2'), ('nonsense')";
     private const string Automerge = "INSERT INTO f(f) VALUES ('automerge=8')";
     private const string Record =
-        "INSERT INTO t(a) VALUES (concat_ws(' ', random(), last_insert_rowid(), changes(), total_changes()))";
+        "INSERT INTO t(a) VALUES (random() || ' ' || last_insert_rowid() || ' ' || changes() || ' ' || total_changes())";
 
     // Enough words to trigger an automerge, if enabled.
     private const string Long =
@@ -42,6 +42,7 @@ public sealed class IndexMergeTests
             ["INSERT INTO f(f, a) VALUES (NULL, 'one two'), ('merge=2,2', 1), ('nonsense', 1)"],
             ["INSERT INTO f(f, a) VALUES (NULL, 'one'), ('merge=2,2', 1), (NULL, hex(zeroblob(9000)))"],
             [Insert, Merge, Insert, Insert, $"BEGIN; {Insert}; {Add}; {Record}; COMMIT"],
+            [Insert, Merge, $"BEGIN; {Insert}; {Add}; {Record}; COMMIT; INSERT OR ROLLBACK INTO t(a) VALUES (1)"],
             [Insert, Automerge],
             [Insert, "INSERT INTO f(f) VALUES ('automerge=8'), ('nonsense')"]
         );

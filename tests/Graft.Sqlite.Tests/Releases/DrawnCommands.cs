@@ -27,7 +27,7 @@ public sealed class DrawnCommands
         }
 
         await drawn.WriteLineAsync();
-        await foreach (string call in CallsAsync().Concat(Alterations().ToAsyncEnumerable()))
+        await foreach (string call in CallsAsync().Concat(Alterations().Concat(Retries()).ToAsyncEnumerable()))
         {
             await drawn.WriteLineAsync(Convert.ToHexString(SqlWire.Encode(TestDatabase.Request(call))));
         }
@@ -57,6 +57,20 @@ public sealed class DrawnCommands
                 ]
             select sql;
     }
+
+    // An entry is repeated after a rollback or at a higher value level, and must inherit the same from each attempt.
+    private static IEnumerable<string> Retries() =>
+        from module in (string[])["fts3", "fts4", "fts5"]
+        from merge in (string[])["", "; INSERT INTO f(f) VALUES ('merge=2,2')"]
+        from cause in (string[])["INSERT OR ROLLBACK INTO u(a) VALUES (1)", "SELECT length(hex(zeroblob(90000)))"]
+        from sql in (string[])
+            [
+                $"CREATE VIRTUAL TABLE f USING {module}(a); CREATE TABLE u(a UNIQUE){merge}",
+                "BEGIN; INSERT INTO f VALUES ('one'); ALTER TABLE u ADD COLUMN b; INSERT INTO u "
+                    + $"VALUES (1, last_insert_rowid() || ' ' || changes() || ' ' || total_changes()); COMMIT; {cause}",
+                "SELECT b FROM u; DROP TABLE f; DROP TABLE u",
+            ]
+        select sql;
 
     // Each function that there is, with odd arguments: as a value that is stored, in an index, and over several rows.
     private static async IAsyncEnumerable<string> CallsAsync()
