@@ -36,9 +36,13 @@ public sealed class ModelTests
         Assert.Equal(hasOutsiders, foreign > 0);
     }
 
-    [Fact]
-    public void A_file_that_is_copied_over_during_a_checkpoint_never_reaches_the_replicas() =>
-        Assert.Null(Record.Exception(() => Run(new ModelWorld(1891, 512, hasOutsiders: true, history: null))));
+    [Theory]
+    [InlineData(1891)]
+    [InlineData(7969)]
+    [InlineData(9312)]
+    [InlineData(16706)]
+    public void A_file_that_is_copied_over_during_a_checkpoint_never_reaches_the_replicas(int seed) =>
+        Assert.Null(Record.Exception(() => Run(new ModelWorld(seed, 512, hasOutsiders: true, history: null))));
 
     [Fact]
     public void A_commit_whose_header_has_no_checksum_is_told_from_another_of_the_same_length()
