@@ -154,7 +154,7 @@ internal sealed class MajorityCheck(
             if (
                 Array.TrueForAll(configurations, members => SimulatedCluster.IsMajority(members, subset))
                 && AreConnected(subset, since)
-                && Array.Exists(subset, HoldsConfirmed)
+                && Array.Exists(subset, node => HoldsConfirmed(node) && !IsBehindWitness(node, subset))
             )
             {
                 return subset;
@@ -182,6 +182,38 @@ internal sealed class MajorityCheck(
 
         return node.Machine.Length >= history.Floor
             || HoldsInLog(node, history.LastKnown, history.CommandAt(history.Floor - 1));
+    }
+
+    /// <summary>
+    /// Whether a witness has stood in for a node, and so can't vote for it (docs/internals/protocol.md, Witnesses).
+    /// Entries that no caller observed count too, but only if a leader has reported the shortage of copies.
+    /// </summary>
+    private bool IsBehindWitness(SimulatedNode node, SimulatedNode[] subset) =>
+        log.CountOf("CopiesMissing") > log.CountOf("CopiesComplete")
+        && Array.Exists(
+            subset,
+            other =>
+                other.Kind == MemberKind.Witness
+                && (FindLastEntry(node), FindLastEntry(other)) is ({ } own, { } witnessed)
+                && !own.IsAtLeastAsUpToDateAs(witnessed)
+        );
+
+    private static EntryId? FindLastEntry(SimulatedNode node)
+    {
+        SimulatedDisk disk = node.Disk.Fork();
+        disk.StopFaults();
+        try
+        {
+            return ClusterRecovery
+                .Inspect(disk)
+                .FirstOrDefault(static state => state.Group == GraftNode.DefaultGroup)
+                ?.Last;
+        }
+        catch (RecoveryRefusedException)
+        {
+            // The node hasn't stored a group yet.
+            return null;
+        }
     }
 
     private static bool HoldsInLog(SimulatedNode node, LogIndex index, string command)
