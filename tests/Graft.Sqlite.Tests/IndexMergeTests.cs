@@ -17,7 +17,8 @@ public sealed class IndexMergeTests
     private const string MergeAndFail = "INSERT INTO f(f) VALUES ('merge=2,2'), ('nonsense')";
     private const string Automerge = "INSERT INTO f(f) VALUES ('automerge=8')";
     private const string Record =
-        "INSERT INTO t(a) VALUES (random() || ' ' || last_insert_rowid() || ' ' || changes() || ' ' || total_changes())";
+        "INSERT INTO t(a) "
+        + "VALUES (random() || ' ' || last_insert_rowid() || ' ' || changes() || ' ' || total_changes())";
 
     // Enough words to trigger an automerge, if enabled.
     private const string Long =
