@@ -57,6 +57,25 @@ public sealed class SingleCopyTests
             log => Assert.Equal((1, 1), (log.Count(1217), log.Count(1218)))
         );
 
+    [Fact]
+    public void An_idle_cluster_that_was_shut_down_restarts_without_its_last_leader() =>
+        Play(
+            async (world, leader, other) =>
+            {
+                await MemoryCluster.WriteAsync(world.Nodes[leader], "last");
+
+                // The leader doesn't learn that the member has stopped, and tries to transfer leadership to it.
+                world.Network.Cut(leader, other);
+                await world.StopAsync(other);
+                await world.StopAsync(leader);
+
+                GraftNode restarted = await world.StartAsync(other);
+
+                await world.World.UntilAsync(() => restarted.Group().IsLeader, "the second member leads");
+                Assert.Equal("3:after", await MemoryCluster.WriteAsync(restarted, "after"));
+            }
+        );
+
     private static void Play(Func<MemoryCluster, string, string, Task> story, Action<TestLog>? then = null) =>
         MemoryCluster.Play(async world =>
         {

@@ -68,6 +68,9 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="Leadership.LeadingToken"/>
     internal CancellationToken LeadershipToken => _leadership.LeadingToken;
 
+    /// <inheritdoc cref="Leadership.BeginStopping"/>
+    internal void BeginStopping() => _leadership.BeginStopping();
+
     /// <inheritdoc cref="Leadership.Link"/>
     internal CancellationTokenSource LinkLeadership(CancellationToken leading, CancellationToken other) =>
         _leadership.Link(leading, other);

@@ -35,6 +35,7 @@ internal sealed class Leadership(
     // A transfer that has succeeded, and whose caller waits until the target has a leadership token.
     private (TaskCompletionSource<TransferResult> Caller, TransferResult Result, Instant Deadline)? _succeeded;
     private bool _hasShorterTimeouts;
+    private volatile bool _isStopping;
     private volatile bool _awaitsFirstToken;
 
     /// <summary>Checks whether this node is fit to be leader.</summary>
@@ -215,6 +216,19 @@ internal sealed class Leadership(
             TransferRefusal.NobodyEligible => $"No other voter can lead {id} now: none has responded recently.",
             _ => $"The log of {core.Id} has failed.",
         };
+
+    /// <summary>Announces that the group stops after its next transfer, whatever the outcome. Thread-safe.</summary>
+    internal void BeginStopping() => _isStopping = true;
+
+    /// <inheritdoc cref="RaftCore.FenceFailedTransfer"/>
+    internal void FenceFailedTransfer(Instant now)
+    {
+        // A stopping leader needs no token, and a witness that stored the no-op could no longer vote for the target.
+        if (!_isStopping)
+        {
+            core.FenceFailedTransfer(now);
+        }
+    }
 
     internal void EndTransfer(in TransferResult result, Instant now)
     {

@@ -111,6 +111,7 @@ internal sealed class Leaving(
 
     private async Task HandOverAsync(GroupActor group)
     {
+        group.BeginStopping();
         await TransferAsync(group);
         await group.DrainAsync(DrainTimeout);
     }
