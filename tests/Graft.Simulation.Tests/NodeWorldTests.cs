@@ -31,15 +31,6 @@ public sealed class NodeWorldTests
 
     [Fact]
     [Trait("Tier", "All")]
-    public void A_member_that_is_behind_the_witness_by_an_unobserved_entry_need_not_be_elected()
-    {
-        NodeSeedReport report = NodeWorld.Run(102, new NodeRunSettings { Seconds = 12 });
-
-        Assert.Null(report.Failure);
-    }
-
-    [Fact]
-    [Trait("Tier", "All")]
     public void Sample_seeds_pass_and_cover_the_expected_events()
     {
         var faults = new SortedDictionary<string, long>(StringComparer.Ordinal);

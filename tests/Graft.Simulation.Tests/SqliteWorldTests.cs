@@ -27,6 +27,22 @@ public sealed class SqliteWorldTests
 
     [Fact]
     [Trait("Tier", "All")]
+    public void A_leader_that_waits_for_a_transaction_before_it_stops_still_counts_as_leader()
+    {
+        NodeSeedReport report = NodeWorld.Run(
+            9,
+            new NodeRunSettings
+            {
+                Seconds = 8,
+                Subject = NodeLayer.MakeDatabase(9, usesEffects: true, forcesWriteLock: false),
+            }
+        );
+
+        Assert.Null(report.Failure);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public void A_seed_is_deterministic_regardless_of_tracing_and_earlier_runs()
     {
         NodeSeedReport alone = Run(742, 2);

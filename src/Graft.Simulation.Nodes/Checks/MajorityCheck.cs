@@ -63,7 +63,7 @@ internal sealed class MajorityCheck(
 
         long since = now - LeaderTime.Ticks;
         int due = history.FloorAt(Math.Max(0, since));
-        if (cluster.Nodes.Any(node => node.IsLeader && node.Machine?.Length >= due))
+        if (cluster.Nodes.Any(node => Leads(node) && node.Machine?.Length >= due))
         {
             _servedAt = now;
             if (_checkedAt < since)
@@ -87,6 +87,14 @@ internal sealed class MajorityCheck(
             );
         }
     }
+
+    // A stopping leader continues to serve while it waits for open transactions. NodeLifecycle limits that time.
+    private static bool Leads(SimulatedNode node) =>
+        node.IsLeader
+        || (
+            node is { State: NodeState.Stopping, Tested: TestedExecutingMachine { Drain.IsIdle: false } }
+            && node.Node!.Group().IsLeader
+        );
 
     private void RecordHealth(SimulatedNode node, long now)
     {
@@ -154,7 +162,7 @@ internal sealed class MajorityCheck(
             if (
                 Array.TrueForAll(configurations, members => SimulatedCluster.IsMajority(members, subset))
                 && AreConnected(subset, since)
-                && Array.Exists(subset, node => HoldsConfirmed(node) && !IsBehindWitness(node, subset))
+                && Array.Exists(subset, HoldsConfirmed)
             )
             {
                 return subset;
@@ -182,38 +190,6 @@ internal sealed class MajorityCheck(
 
         return node.Machine.Length >= history.Floor
             || HoldsInLog(node, history.LastKnown, history.CommandAt(history.Floor - 1));
-    }
-
-    /// <summary>
-    /// Whether a witness has stood in for a node, and so can't vote for it (docs/internals/protocol.md, Witnesses).
-    /// Entries that no caller observed count too, but only if a leader has reported the shortage of copies.
-    /// </summary>
-    private bool IsBehindWitness(SimulatedNode node, SimulatedNode[] subset) =>
-        log.CountOf("CopiesMissing") > log.CountOf("CopiesComplete")
-        && Array.Exists(
-            subset,
-            other =>
-                other.Kind == MemberKind.Witness
-                && (FindLastEntry(node), FindLastEntry(other)) is ({ } own, { } witnessed)
-                && !own.IsAtLeastAsUpToDateAs(witnessed)
-        );
-
-    private static EntryId? FindLastEntry(SimulatedNode node)
-    {
-        SimulatedDisk disk = node.Disk.Fork();
-        disk.StopFaults();
-        try
-        {
-            return ClusterRecovery
-                .Inspect(disk)
-                .FirstOrDefault(static state => state.Group == GraftNode.DefaultGroup)
-                ?.Last;
-        }
-        catch (RecoveryRefusedException)
-        {
-            // The node hasn't stored a group yet.
-            return null;
-        }
     }
 
     private static bool HoldsInLog(SimulatedNode node, LogIndex index, string command)
