@@ -14,6 +14,31 @@ public sealed class JoiningTests
     private static readonly GroupId Third = new(3);
 
     [Fact]
+    public void A_node_asks_again_if_its_request_to_join_is_interrupted() =>
+        MemoryCluster.Play(async world =>
+        {
+            await world.StartThreeAsync();
+            await MemoryCluster.WriteAsync(world.Nodes["a"], "x");
+            world.Network.Cut("a", "b");
+            world.Network.Cut("a", "c");
+            Task<GraftNode> joining = world.StartAsync("d", "a");
+
+            // The leader has the request, but can't commit anything.
+            await world.World.DelayAsync(TimeSpan.FromMilliseconds(100));
+            world.Network.Reset("a", "d");
+            await world.World.UntilAsync(
+                () => world.Nodes["b"].Group().IsLeader || world.Nodes["c"].Group().IsLeader,
+                "another node leads"
+            );
+
+            world.Network.Heal("a", "b");
+            world.Network.Heal("a", "c");
+            GraftNode joined = await joining;
+
+            Assert.True(world.Leader.Group().Members.Contains(joined.Id));
+        });
+
+    [Fact]
     public void An_interrupted_bootstrap_completes_at_the_next_start() =>
         MemoryCluster.Play(async world =>
         {

@@ -183,6 +183,31 @@ public sealed class RemovalTests
     }
 
     [Fact]
+    public void A_node_does_not_believe_an_uncommitted_removal() =>
+        MemoryCluster.Play(async world =>
+        {
+            // A learner's removal needs no joint configuration, which would still list it.
+            world.Configure = static (name, options) =>
+                options.JoinAs = name == "c" ? MemberKind.Learner : MemberKind.Voter;
+            await world.StartThreeAsync();
+            await MemoryCluster.WriteAsync(world.Nodes["a"], "x");
+            world.Silence("b");
+            GraftNode kept = world.Nodes["c"];
+            GraftGroup leader = world.Nodes["a"].Group();
+            world.Network.Cut("a", "c");
+            await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
+                leader.ChangeMembersAsync(MembershipChange.None.Remove(kept.Id))
+            );
+            Assert.False(leader.Members.Contains(kept.Id));
+
+            world.Network.Reset("a", "c");
+            world.Network.Heal("a", "c");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(30));
+
+            Assert.False(kept.Removed.IsCompleted);
+        });
+
+    [Fact]
     public void A_readded_node_is_a_member_after_a_restart() =>
         MemoryCluster.Play(async world =>
         {
