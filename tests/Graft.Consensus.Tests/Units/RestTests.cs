@@ -57,6 +57,18 @@ public sealed class RestTests
     }
 
     [Fact]
+    public void A_report_that_peers_are_alive_does_not_renew_the_lease()
+    {
+        ScriptedCluster lab = Resting();
+        lab.Run(ScriptedCluster.T);
+
+        Vouch(lab, 1);
+
+        Assert.True(lab[1].Core.IsResting);
+        Assert.Null(lab[1].Core.Status(Now(lab, 1)).LeaseUntil);
+    }
+
+    [Fact]
     public void A_follower_read_wakes_the_leader_and_is_confirmed()
     {
         ScriptedCluster lab = Resting();
