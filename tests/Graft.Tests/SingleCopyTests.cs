@@ -57,8 +57,10 @@ public sealed class SingleCopyTests
             log => Assert.Equal((1, 1), (log.Count(1217), log.Count(1218)))
         );
 
-    [Fact]
-    public void An_idle_cluster_that_was_shut_down_restarts_without_its_last_leader() =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_idle_cluster_that_was_shut_down_restarts_without_its_last_leader(bool stepsDownFirst) =>
         Play(
             async (world, leader, other) =>
             {
@@ -67,6 +69,11 @@ public sealed class SingleCopyTests
                 // The leader doesn't learn that the member has stopped, and tries to transfer leadership to it.
                 world.Network.Cut(leader, other);
                 await world.StopAsync(other);
+                if (stepsDownFirst)
+                {
+                    await world.Nodes[leader].StepDownAsync();
+                }
+
                 await world.StopAsync(leader);
 
                 GraftNode restarted = await world.StartAsync(other);

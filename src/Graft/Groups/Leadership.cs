@@ -217,7 +217,7 @@ internal sealed class Leadership(
             _ => $"The log of {core.Id} has failed.",
         };
 
-    /// <summary>Announces that the group stops after its next transfer, whatever the outcome. Thread-safe.</summary>
+    /// <summary>Announces that the node will stop, whether or not a transfer succeeds. Thread-safe.</summary>
     internal void BeginStopping() => _isStopping = true;
 
     /// <inheritdoc cref="RaftCore.FenceFailedTransfer"/>

@@ -106,18 +106,18 @@ internal sealed class Leaving(
     /// </remarks>
     internal Task HandOverAsync() => ContextTasks.WhenAllAsync(runtime.AllGroups().Select(HandOverAsync));
 
-    /// <summary>Transfers leadership of all groups. The node continues to serve as a follower.</summary>
+    /// <summary>Transfers leadership of all groups before a shutdown. The node still serves as a follower.</summary>
     internal Task StepDownAsync() => ContextTasks.WhenAllAsync(runtime.AllGroups().Select(TransferAsync));
 
     private async Task HandOverAsync(GroupActor group)
     {
-        group.BeginStopping();
         await TransferAsync(group);
         await group.DrainAsync(DrainTimeout);
     }
 
     private async Task TransferAsync(GroupActor group)
     {
+        group.BeginStopping();
         if (group.View.Role == Role.Leader && group.View.Membership.Members.Length > 1)
         {
             try
