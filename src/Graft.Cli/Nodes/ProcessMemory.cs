@@ -38,7 +38,10 @@ internal static class ProcessMemory
             GC.RefreshMemoryLimit();
         }
 
-        HeapLimit.OfProcess = new HeapLimit(heap, Measure, TimeProvider.System);
+        HeapLimit.OfProcess = new HeapLimit(heap, HeapGauge.MeasureObjects, TimeProvider.System)
+        {
+            MeasureUnused = new HeapGauge().MeasureUnused,
+        };
         return budget;
     }
 
@@ -53,15 +56,5 @@ internal static class ProcessMemory
         long usual = highLoadBytes < 72L << 30 ? 90 : 97;
         double bytes = highLoadBytes * 100.0 / (percent > 0 ? Math.Min(percent, 99) : usual);
         return Math.Max(MemoryShares.TotalMin, (long)Math.Round(bytes / (1 << 20)) << 20);
-    }
-
-    private static long Measure(bool collects)
-    {
-        if (collects)
-        {
-            GC.Collect();
-        }
-
-        return GC.GetTotalMemory(forceFullCollection: false);
     }
 }

@@ -30,6 +30,9 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
     [field: ThreadStatic]
     internal static HeapLimit? OfThread { get; set; }
 
+    /// <summary>Returns the heap's committed but unused bytes, after a compaction if the argument is true.</summary>
+    internal Func<bool, long> MeasureUnused { get; init; } = static _ => 0;
+
     internal long Refusals => Interlocked.Read(ref _refusals);
 
     /// <summary>Reserves memory in code that only serves clients.</summary>
@@ -76,7 +79,7 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
             // The gap between the two thresholds keeps a nearly full heap from being collected for every buffer.
             long liveMax = heapBytes / 100 * (stage == RequestStage.Arriving ? 60 : 70);
             long wanted = Interlocked.Read(ref _reserved) + bytes;
-            if (measure(false) + wanted <= liveMax + (heapBytes / 20))
+            if (measure(false) + GetExcess(compacts: false) + wanted <= liveMax + (heapBytes / 20))
             {
                 return true;
             }
@@ -85,7 +88,7 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
             long began = time.GetTimestamp();
             if (stage == RequestStage.Running || began >= _collectsAt)
             {
-                if (measure(true) + wanted <= liveMax)
+                if (TryShrinkTo(liveMax - wanted))
                 {
                     return true;
                 }
@@ -98,6 +101,18 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
             return false;
         }
     }
+
+    // Compacting takes longer than collecting, so it comes last. It is worthwhile even if the buffer is then refused,
+    // because the requests in progress need the memory.
+    private bool TryShrinkTo(long bytes)
+    {
+        long room = bytes - measure(true);
+        long excess = GetExcess(compacts: false);
+        return excess <= room || (excess > 0 && GetExcess(compacts: true) <= room);
+    }
+
+    // Every heap has some unused memory. The rest counts as used, because new objects may not fit into its gaps.
+    private long GetExcess(bool compacts) => Math.Max(0, MeasureUnused(compacts) - (heapBytes / 20));
 
     /// <summary>Memory that is promised but may not be allocated yet.</summary>
     internal readonly struct Reservation(HeapLimit? limit, long bytes) : IDisposable
