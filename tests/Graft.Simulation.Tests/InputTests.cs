@@ -1,3 +1,4 @@
+using Graft.Sqlite;
 using Graft.Swarm;
 using Graft.Testing;
 
@@ -37,5 +38,27 @@ public sealed class InputTests
                 failure = outcome.Failure is { } found ? $"{found}\n{layer.ReplayCommand(seed)}" : null;
             }
         }
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public void A_commit_that_violates_a_deferred_foreign_key_fails_as_in_SQLite()
+    {
+        InputStep[] steps =
+        [
+            Write(100, "CREATE TABLE t(id INTEGER PRIMARY KEY, parent REFERENCES t DEFERRABLE INITIALLY DEFERRED)"),
+            Write(200, "INSERT INTO t VALUES (1, 1); BEGIN; INSERT INTO t VALUES (2, 3); COMMIT"),
+        ];
+        List<string> refusals = [];
+
+        Assert.Null(InputStory.Run(steps, usesEffects: true, refusals.Add, out _));
+        Assert.Equal(["(COMMIT failed, as in SQLite)"], refusals);
+
+        static InputStep Write(ulong number, string sql) =>
+            new(InputKind.Write, [new SqlRequest([new SqlStatement(sql)]) { AllOrNothing = false }])
+            {
+                Number = number,
+                EndsBatch = true,
+            };
     }
 }
