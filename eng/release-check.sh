@@ -15,7 +15,7 @@ source "${BASH_SOURCE[0]%/*}/common.sh"
 source "$root/eng/testing.sh"
 cd "$root"
 
-readonly page=docs/proof.md header='| Step | Covers | Result | Commit or release |'
+readonly page=docs/proof.md header='| Step | Covers | Result | Commit |'
 readonly deadline=${GRAFT_STEP_TIMEOUT:-60m}
 names=()
 declare -A descriptions commands results commits

@@ -17,7 +17,7 @@ public sealed class ReleaseScriptTests : IDisposable
         mkdir -p eng docs tests/Releases
         cp "$0"/eng/*.sh eng
         echo artifacts >.gitignore
-        printf '%s\n' Before '| Step | Covers | Result | Commit or release |' '|---|---|---|---|' \
+        printf '%s\n' Before '| Step | Covers | Result | Commit |' '|---|---|---|---|' \
           '| `old` | A | Good | 0.2.0 |' '' '| After |' >docs/proof.md
         git init -q -b main && commit && git rev-parse HEAD >tests/Releases/commits.txt
 
