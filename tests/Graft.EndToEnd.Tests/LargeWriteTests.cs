@@ -48,7 +48,8 @@ public sealed class LargeWriteTests(ITestOutputHelper output) : IAsyncDisposable
         {
             Assert.Equal(RowsOf(Size), await _cluster.ReadAsync(node, Rows));
             Assert.Equal("0", await _cluster.ReadAsync(node, FreePages));
-            Assert.Equal(term, await _cluster.ReadRaftAsync(node, "term"));
+            long current = await _cluster.ReadRaftAsync(node, "term");
+            Assert.True(current == term, $"The term changed from {term} to {current}.\n{Nodes.Said}");
             output.WriteLine($"node {node + 1} used at most {_cluster.PeakMemoryOf(node)} MiB");
             Assert.InRange(_cluster.PeakMemoryOf(node), 1, MemoryMiBMax);
         }
