@@ -43,6 +43,7 @@ public sealed class MemoryPressureTests : IAsyncDisposable
         Assert.DoesNotContain("OutOfMemory", Nodes.Said, StringComparison.Ordinal);
         await _cluster.WriteAsync(0, "INSERT INTO t VALUES (-1, zeroblob(1000))");
         int[] acknowledged = [.. Enumerable.Range(0, clients).Where(id => failures[id] is null)];
+        Assert.NotEmpty(acknowledged);
         Assert.Equal(
             acknowledged.Length.ToString(CultureInfo.InvariantCulture),
             await _cluster.ReadAsync(0, $"SELECT count(*) FROM t WHERE id IN ({string.Join(',', acknowledged)})")
