@@ -16,10 +16,13 @@ namespace Graft.EndToEnd.Tests;
 public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const string SqliteTests = "Graft.Sqlite.Tests";
-    private const int NewestRules = 6;
+    private const int NewestRules = 7;
 
     private readonly GraftNodes _nodes = new();
     private readonly HttpClient _http = new() { Timeout = HangLimit.Duration };
+
+    private static bool ReleaseHasNamedDatabases =>
+        Settings.ReleasedCommit is not ("57ae7eb5" or "782ee02e" or "ac1acd65" or "214203b2");
 
     public async ValueTask DisposeAsync()
     {
@@ -83,7 +86,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
             output.WriteLine($"{upgraded} upgraded: {writers.Sum(static each => each.Done)} writes done");
             if (upgraded == _nodes.Addresses.Count - 2)
             {
-                await AssertNoDatabaseCanBeCreatedAsync();
+                await (ReleaseHasNamedDatabases ? CreateDatabaseAsync() : AssertNoDatabaseCanBeCreatedAsync());
             }
         }
 
@@ -102,6 +105,11 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
             status => status.Contains($"\"sql_rules\":{NewestRules}", StringComparison.Ordinal)
         );
         await RunTransactionsAsync(released);
+        if (ReleaseHasNamedDatabases)
+        {
+            await AssertDatabaseSurvivedAsync();
+        }
+
         await _nodes.ExpectAsync(0, "database", "create", "shop", "-c", _nodes.Addresses[0]);
         await _nodes.ExpectAsync(
             0,
@@ -176,6 +184,23 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         GraftCommand early = await _nodes.ExpectAsync(6, "database", "create", "shop", "-c", _nodes.Addresses[0]);
         Assert.Contains("upgrade", early.Error, StringComparison.OrdinalIgnoreCase);
         await _nodes.ExpectAsync(6, "command", "DELETE FROM writes", "--database", "shop", "-c", _nodes.Addresses[^1]);
+    }
+
+    // Only the last node runs the release. It must replicate and serve a database that a newer node has created.
+    private async Task CreateDatabaseAsync()
+    {
+        const string Create = "CREATE TABLE notes(body); INSERT INTO notes VALUES ('mixed')";
+        await _nodes.ExpectAsync(0, "database", "create", "early", "-c", _nodes.Addresses[0]);
+        await _nodes.ExpectAsync(0, "command", Create, "--database", "early", "-c", _nodes.Addresses[^1]);
+    }
+
+    private async Task AssertDatabaseSurvivedAsync()
+    {
+        foreach (string address in _nodes.Addresses)
+        {
+            Uri query = UrlOf(address, "dev/early/db/query?level=linearizable&timeout=30s&q=SELECT%20*%20FROM%20notes");
+            Assert.Contains("[[\"mixed\"]]", await _http.GetStringAsync(query, _nodes.Bound), StringComparison.Ordinal);
+        }
     }
 
     private async Task ReplaceAsync(int at)

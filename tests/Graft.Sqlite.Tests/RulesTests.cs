@@ -181,6 +181,7 @@ public sealed class RulesTests
     [InlineData(3, "41ff9adbe060875f4340af433ba8ba65")]
     [InlineData(4, "87f6dd94d2ae49a979ac44b739340d5b")]
     [InlineData(5, "ecbd51c9f1c9b83bd93fab932d52a752")]
+    [InlineData(6, "353b04d52ba53485170ce32e13e5da70")]
     public void NodesKnowTheRulesOfAReleaseByTheSameFingerprint(int number, string fingerprint)
     {
         SqliteLibrary library = SqliteLibrary.Load(null);

@@ -23,6 +23,7 @@ public sealed class SqlErrorsTests
     [InlineData(3, "e51f142d8b8089f2")]
     [InlineData(4, "e29700b13347275d")]
     [InlineData(5, "238d951a6efe88d6")]
+    [InlineData(6, "238d951a6efe88d6")]
     public void The_messages_of_a_released_rule_set_never_change(int set, string hash)
     {
         SqlErrors errors = SqlErrors.For(RuleSets.All[set - 1]);
@@ -81,6 +82,21 @@ public sealed class SqlErrorsTests
         ];
 
         Assert.Equal("c27d1e25149f00ab", HashOf(texts));
+    }
+
+    [Fact]
+    public void The_messages_that_rule_set_6_added_never_change()
+    {
+        string[] texts =
+        [
+            SqlErrors.ModuleMissing("<0>"),
+            ExtensionList.Unsupported,
+            ClusterSetting.OptimizeInterval.Unsupported,
+            DatabaseErrors.NotNamed,
+            UuidFunctions.NeedsEffects,
+        ];
+
+        Assert.Equal("fdb835c654489c4f", HashOf(texts));
     }
 
     [Theory]

@@ -164,7 +164,7 @@ internal static class RuleSets
         HasClusterSettings = true,
     };
 
-    /// <summary>The rule set of version 0.5.0. This set is unreleased and can still change.</summary>
+    /// <summary>The rule set of version 0.5.0.</summary>
     internal static readonly SqlRules Sixth = Fifth with
     {
         Number = 6,
@@ -173,11 +173,34 @@ internal static class RuleSets
         HasUuids = true,
         UpdatesStatistics = true,
         HasNamedDatabases = true,
-        ReleasedAs = null,
+        ReleasedAs =
+            "SqlRules { Number = 6, AcceptsForeignKeysOn = True, AuthorizesSenders = True, AgreesOnTimeZone = True, "
+            + "ChargesForLongTokens = True, ChecksLongTexts = True, ComparesBrokenRows = True, "
+            + "ComparesIndexes = True, ComparesInsertedColumns = True, ChecksAddedColumns = True, "
+            + "BoundsCollectedTexts = True, BoundsEstimates = True, BoundsTriggerMemory = True, "
+            + "MatchesShadowTablesByModule = True, RejectsKeysToOwnTables = True, QualifiesPragmaFunctions = True, "
+            + "LoadsUncheckableIndexes = True, GuardsShadowTables = True, ChecksColumnCalls = True, "
+            + "DropsStatistics = True, DropsWithoutCascade = True, ExpectsRowCounts = True, FollowsClock = True, "
+            + "FunctionArgumentsMax = 1000, HasDecimals = True, HasLocalTime = True, HidesConditions = True, "
+            + "HasOwnSubstring = True, HidesOwnTables = True, JudgesKeysByStatement = True, "
+            + "JudgesOpenedTables = True, KeepsLongPieces = True, KeepsLevels = True, KeepsLocalesInIndexes = True, "
+            + "KeepsRowIds = True, LeavesOutStatistics = True, LeavesUnopenedIndexes = True, MarksSubtypes = True, "
+            + "CarriesConnections = True, MarksCheapCommits = True, ReadsAsSqlite = True, MergesByCommand = True, "
+            + "PreparesTwice = True, ReadsVirtualTables = True, RestrictsLocales = True, ReportsFailedCommits = True, "
+            + "ResetsEstimatesOnRollback = True, HasStandardErrors = True, SqlBytesMax = 67108864, "
+            + "StepsOfUpkeep = 32, SwitchesForeignKeys = True, TakesCounters = True, TakesParts = True, "
+            + "TakesSettings = True, TakesTransactions = True, TellsJournal = True, TellsResults = True, "
+            + "TrustsSchema = True, UndoesWholeStatements = True, ValueLevelMax = 7, AllowsEffects = True, "
+            + "ExplainsResultLimit = True, MeasuresMemory = True, ExtendsRowChanges = True, "
+            + "HasClusterSettings = True, HidesTablesFromEmptyCall = True, LoadsExtensions = True, HasUuids = True, "
+            + "UpdatesStatistics = True, HasNamedDatabases = True, Additions = optimize-interval }",
     };
 
+    /// <summary>The rule set of version 0.6.0. This set is unreleased and can still change.</summary>
+    internal static readonly SqlRules Seventh = Sixth with { Number = 7, ReleasedAs = null };
+
     /// <summary>All rule sets in this build, oldest first.</summary>
-    internal static IReadOnlyList<SqlRules> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth];
+    internal static IReadOnlyList<SqlRules> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh];
 
     /// <summary>The set that a new cluster starts with, and that an existing cluster upgrades to.</summary>
     internal static SqlRules Newest => All[^1];
