@@ -266,14 +266,17 @@ internal sealed class ArchiveRestore
             restored,
             selection?.Flag is { } flag
                 ? MetadataRestore.Nothing($"{flag} selects only data")
-                : await PlanMetadataAsync(run, archive, restored, restorePoint, target, cancellation)
+                : await PlanMetadataAsync(run, archive, restored, restorePoint, target, new(), cancellation)
         );
     }
 
-    private RestoreItem ItemOf(Invocation run, OpenArchive archive, RestoredDatabase restored, RestorePoint point) =>
-        RestoreItem.Of(restored, (target, cancellation) =>
-            PlanMetadataAsync(run, archive, restored, point, target, cancellation)
+    private RestoreItem ItemOf(Invocation run, OpenArchive archive, RestoredDatabase restored, RestorePoint point)
+    {
+        var earlier = new EarlierPlans();
+        return RestoreItem.Of(restored, (target, cancellation) =>
+            PlanMetadataAsync(run, archive, restored, point, target, earlier, cancellation)
         );
+    }
 
     private async Task<GroupSource> FindClusterAsync(
         Invocation run,
@@ -389,6 +392,7 @@ internal sealed class ArchiveRestore
         RestoredDatabase restored,
         RestorePoint point,
         RestoreTarget target,
+        EarlierPlans earlier,
         CancellationToken cancellation
     )
     {
@@ -397,7 +401,8 @@ internal sealed class ArchiveRestore
         bool restoresAccounts = target.WhyNoAccounts(origin, choice) is null;
         if (!restoresAccounts && target.Accounts is { } present && RestoreTarget.MarkersIn(present) is [var marker, ..])
         {
-            await run.Terminal.Error.WriteLineAsync(
+            earlier.Warn(
+                run,
                 $"warning: an interrupted restore left the user {PlainText.Of(marker)}. Accounts may be missing, and "
                     + "this restore doesn't add them"
             );
@@ -405,7 +410,8 @@ internal sealed class ArchiveRestore
 
         if (restoresAccounts && !target.HasNoUsers)
         {
-            await run.Terminal.Error.WriteLineAsync(
+            earlier.Warn(
+                run,
                 "warning: finishing an interrupted restore also adds archived users and tokens that were removed since"
             );
         }
@@ -435,7 +441,7 @@ internal sealed class ArchiveRestore
                 );
             }
 
-            run.Warn($"the newest settings and webhooks can't be read: {failed.Failure.Message}");
+            earlier.Warn(run, $"the newest settings and webhooks can't be read: {failed.Failure.Message}");
         }
 
         return metadata is not null ? MetadataRestore.Plan(metadata, origin, target, choice)
@@ -459,18 +465,36 @@ internal sealed class ArchiveRestore
             if (!isNewest && choice != AccountSource.RestorePoint && (restoresAccounts || target.IsNew))
             {
                 bool allowsOlder = run.Typed.GetValue(_allowsOlder);
-                (found, lostAfter) = await ArchivedMetadata.ReadNewestAsync(run, source, allowsOlder, cancellation);
+                earlier.Newest ??= await ArchivedMetadata.ReadNewestAsync(run, source, allowsOlder, cancellation);
+                (found, lostAfter) = earlier.Newest.Value;
             }
 
             if (lostAfter is { } time && (restoresAccounts || target.IsNew))
             {
-                await run.Terminal.Error.WriteLineAsync(
+                earlier.Warn(
+                    run,
                     $"warning: changes to accounts, settings and webhooks after {RestorePointText.Of(time)} are lost"
                         + (restoresAccounts ? ". Any tokens revoked since then will work again" : "")
                 );
             }
 
             return found;
+        }
+    }
+
+    /// <summary>A database is planned for the preflight and again for its restore. This avoids repetitions.</summary>
+    private sealed class EarlierPlans
+    {
+        private readonly HashSet<string> _warnings = new(StringComparer.Ordinal);
+
+        internal (ClusterMetadata Metadata, DateTimeOffset? LostAfter)? Newest { get; set; }
+
+        internal void Warn(Invocation run, string line)
+        {
+            if (_warnings.Add(line))
+            {
+                run.Warn(line);
+            }
         }
     }
 }

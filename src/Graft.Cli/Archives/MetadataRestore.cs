@@ -29,6 +29,9 @@ internal sealed class MetadataRestore
     /// <summary>The extensions that the restore enables before it loads the data; null if it enables none.</summary>
     internal ExtensionList? Extensions { get; private set; }
 
+    /// <summary>The extensions that the source had enabled; null if they are unknown.</summary>
+    internal ExtensionList? SourceExtensions { get; private set; }
+
     /// <summary>The plan for a backup file or directory.</summary>
     internal static MetadataRestore OfBackup() => Nothing("a backup has none");
 
@@ -283,6 +286,7 @@ internal sealed class MetadataRestore
 
     private void PlanSettings(ClusterMetadata archived, RestoreTarget target, bool isNew)
     {
+        SourceExtensions = archived.Extensions;
         List<string> restored = [];
         List<string> omitted = [];
         foreach (

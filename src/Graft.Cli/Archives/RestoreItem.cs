@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Graft.Archive;
 using Graft.Sqlite;
 
@@ -14,7 +13,7 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     internal RestoredDatabase? Archived { get; private init; }
 
     /// <summary>Plans the restore of the archived metadata; null for a backup file.</summary>
-    internal Func<RestoreTarget, CancellationToken, Task<MetadataRestore>>? PlanAsync { get; private init; }
+    private Func<RestoreTarget, CancellationToken, Task<MetadataRestore>>? PlanArchived { get; init; }
 
     /// <summary>Whether this restore, or an interrupted one, has created the target.</summary>
     internal bool IsCreated { get; init; }
@@ -46,7 +45,7 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
         {
             Archived = restored,
             MaxBytes = restored.State?.MaxBytes ?? 0,
-            PlanAsync = plan,
+            PlanArchived = plan,
         };
     }
 
@@ -54,26 +53,37 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     /// <exception cref="FailureException">The directory is incomplete, or a database is unusable.</exception>
     internal static List<RestoreItem> ReadDirectory(string directory, string? library)
     {
-        Dictionary<string, long> limits = DatabaseDirectory.ReadLimits(directory);
         List<RestoreItem> items = [];
-        foreach (
-            string path in Directory
-                .GetFiles(directory, $"*{DatabaseDirectory.Extension}")
-                .Order(StringComparer.Ordinal)
-        )
+        try
         {
-            string name = System.IO.Path.GetFileNameWithoutExtension(path);
-            if (DatabaseNames.FindProblem(name) is { } problem)
+            Dictionary<string, long> limits = DatabaseDirectory.ReadLimits(directory);
+            Dictionary<string, string> hashes = DatabaseDirectory.ReadHashes(directory);
+            foreach (
+                string path in Directory
+                    .GetFiles(directory, $"*{DatabaseDirectory.Extension}")
+                    .Order(StringComparer.Ordinal)
+            )
             {
-                throw Failure.Usage($"{path}: {problem}");
-            }
-
-            LocalDatabase.Check(path, library);
-            using FileStream file = File.OpenRead(path);
-            items.Add(
-                new(DatabaseNames.Normalize(name), path, Convert.ToHexString(SHA256.HashData(file)))
+                string name = System.IO.Path.GetFileNameWithoutExtension(path);
+                RestoreItem item = ReadFile(name, path, hashes.GetValueOrDefault(name), library);
+                if (items.Find(each => each.Name == item.Name) is { } other)
                 {
-                    MaxBytes = limits.GetValueOrDefault(name),
+                    throw Failure.Usage(
+                        $"'{other.Path}' and '{path}' are both the database {item.Name}",
+                        "rename or remove one of the files"
+                    );
+                }
+
+                items.Add(item with { MaxBytes = limits.GetValueOrDefault(name) });
+            }
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"can't read the backup '{directory}'")
+                {
+                    Facts = [failed.Message.TrimEnd('.')],
+                    Outcome = Outcome.NotApplied,
                 }
             );
         }
@@ -81,5 +91,46 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
         return items.Count > 0
             ? [.. items.OrderBy(static each => each.IsDefault)]
             : throw Failure.Usage($"'{directory}' contains neither an archive nor the files of graft backup --all");
+    }
+
+    /// <summary>Attributes a failed check to a database. No database has been changed yet.</summary>
+    internal static FailureException Refuse(string name, Failure failure) =>
+        new(failure with { Message = $"database {name}: {failure.Message}", Outcome = Outcome.NotApplied });
+
+    /// <summary>Plans the restore of the accounts, settings and webhooks.</summary>
+    internal async Task<MetadataRestore> PlanAsync(RestoreTarget target, CancellationToken cancellation) =>
+        PlanArchived is null ? MetadataRestore.OfBackup() : await PlanArchived(target, cancellation);
+
+    /// <summary>Returns the database that has the target's name, unless it is being dropped.</summary>
+    internal DatabaseInfo? FindIn(IReadOnlyList<DatabaseInfo> present) =>
+        present.FirstOrDefault(each => each.Name == Name && each.Phase != DatabasePhase.Dropping);
+
+    private static RestoreItem ReadFile(string name, string path, string? recordedHash, string? library)
+    {
+        if (DatabaseNames.FindProblem(name) is { } problem)
+        {
+            throw Failure.Usage($"{path}: {problem}", "rename the file");
+        }
+
+        try
+        {
+            LocalDatabase.Check(path, library);
+        }
+        catch (FailureException failed)
+        {
+            throw Refuse(name, failed.Failure with { Hints = ["replace the file with a readable, intact copy"] });
+        }
+
+        // SQLite's check doesn't detect a changed value, or an emptied file.
+        string hash = DatabaseDirectory.HashOf(path);
+        return recordedHash is null || hash.Equals(recordedHash, StringComparison.OrdinalIgnoreCase)
+            ? new(DatabaseNames.Normalize(name), path, hash)
+            : throw Refuse(
+                name,
+                new Failure(FailureCode.Refused, $"'{path}' has changed since the backup")
+                {
+                    Hints = [$"to accept the file as it is, delete its line from {DatabaseDirectory.HashFile}"],
+                }
+            );
     }
 }

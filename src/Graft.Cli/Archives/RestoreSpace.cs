@@ -10,6 +10,9 @@ internal sealed class RestoreSpace
 
     private RestoreSpace((string Name, long Needed, long? Available, bool IsVoter)[] nodes) => _nodes = nodes;
 
+    /// <summary>The reports of the nodes that have responded, for other checks.</summary>
+    internal (string Name, NodeVitals Vitals)[] Reports { get; private set; } = [];
+
     /// <summary>Queries the nodes. A node that doesn't report its space causes a warning.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="connection">The connection to the cluster.</param>
@@ -26,17 +29,30 @@ internal sealed class RestoreSpace
     )
     {
         MembersView view = await connection.ListMembersAsync(cancellation);
-        return Evaluate(
+        (string Name, NodeVitals Vitals, bool IsVoter)[] nodes = await Task.WhenAll(
+            view.Members.Where(static each => !each.Member.IsWitness).Select(MeasureAsync)
+        );
+        RestoreSpace space = Evaluate(
             run,
             bytes,
-            await Task.WhenAll(view.Members.Where(static each => !each.Member.IsWitness).Select(MeasureAsync))
+            [
+                .. from node in nodes
+                select (
+                    node.Name,
+                    NeededBy(node.Vitals, bytes, applicationBytes),
+                    AvailableOn(node.Vitals),
+                    node.IsVoter
+                ),
+            ]
         );
+        space.Reports = [.. from node in nodes where node.Vitals.Version.Length > 0 select (node.Name, node.Vitals)];
+        return space;
 
-        async Task<(string, long, long?, bool)> MeasureAsync(MemberView member)
+        async Task<(string, NodeVitals, bool)> MeasureAsync(MemberView member)
         {
             NodeVitals vitals = await QueryAsync(run, member.Address, cancellation);
             string name = member.Name.Length > 0 ? member.Name : $"{member.Member.Id}";
-            return (name, NeededBy(vitals, bytes, applicationBytes), AvailableOn(vitals), member.Member.IsVoter);
+            return (name, vitals, member.Member.IsVoter);
         }
     }
 

@@ -35,6 +35,10 @@ internal sealed record RestoreTarget(
     /// <summary>Whether foreign keys are enforced; null if that is unknown.</summary>
     internal bool? ForeignKeys { get; init; }
 
+    /// <summary>The enabled extensions; null if the database can't have any.</summary>
+    internal ExtensionList? Extensions =>
+        ExtensionFacts.Enabled.Text(Leader) is { } text ? ExtensionList.TryParse(text) : null;
+
     /// <summary>
     /// Whether the cluster isn't in use yet. An application creates data as soon as it starts, so under
     /// <c>graft run</c> only the accounts count. False for a client that can't read the accounts, because only an

@@ -39,6 +39,9 @@ internal static class DatabaseCalls
         ];
     }
 
+    internal static async Task<ClusterCapacity> QueryCapacityAsync(Invocation run, CancellationToken cancellation) =>
+        ClusterCapacity.Of(await CallAsync(run, HttpMethod.Get, "&capacity", null, cancellation));
+
     /// <summary>Returns the database with a name or an ID, in whatever state it is.</summary>
     internal static async Task<DatabaseInfo> FindAsync(
         Invocation run,

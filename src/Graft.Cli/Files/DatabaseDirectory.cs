@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using Graft.Storage;
 
 namespace Graft.Cli;
@@ -7,6 +8,9 @@ namespace Graft.Cli;
 internal sealed class DatabaseDirectory : IDisposable
 {
     internal const string Extension = ".db";
+
+    /// <summary>The files' checksums, in the format of <c>sha256sum</c>. Version 0.5.0 didn't write it.</summary>
+    internal const string HashFile = "SHA256SUMS";
 
     // Lists every database with its size limit, even one whose backup has failed.
     private const string ListFile = "databases.txt";
@@ -41,7 +45,7 @@ internal sealed class DatabaseDirectory : IDisposable
     {
         string path = Path.Join(directory, ListFile);
         var limits = new Dictionary<string, long>(StringComparer.Ordinal);
-        foreach (string line in File.Exists(path) ? File.ReadLines(path).Where(static each => each.Length > 0) : [])
+        foreach (string line in ReadLines(path))
         {
             string[] words = line.TrimEnd().Split(' ');
             if (words is [var database, _, Unfinished])
@@ -78,6 +82,31 @@ internal sealed class DatabaseDirectory : IDisposable
             );
     }
 
+    /// <summary>Returns the recorded checksums by name.</summary>
+    internal static Dictionary<string, string> ReadHashes(string directory)
+    {
+        string path = Path.Join(directory, HashFile);
+        var hashes = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (string line in ReadLines(path))
+        {
+            if (line.Split([' ', '*'], StringSplitOptions.RemoveEmptyEntries) is not [var hash, var file])
+            {
+                throw Failure.Usage($"{path}: expected a checksum and a file name, found '{line}'");
+            }
+
+            hashes[Path.GetFileNameWithoutExtension(file)] = hash;
+        }
+
+        return hashes;
+    }
+
+    /// <summary>Returns a file's SHA-256 in upper case.</summary>
+    internal static string HashOf(string path)
+    {
+        using FileStream file = File.OpenRead(path);
+        return Convert.ToHexString(SHA256.HashData(file));
+    }
+
     /// <summary>Records that the directory is complete only with a database.</summary>
     internal void Expect(string name, long maxBytes, bool isRestoring = false) =>
         _list.Add(
@@ -96,7 +125,8 @@ internal sealed class DatabaseDirectory : IDisposable
     {
         try
         {
-            WriteList();
+            WriteLines(ListFile, _list);
+            WriteLines(HashFile, _files.Select(each => $"{HashOf(PathOf(each.Name))}  {each.Name}{Extension}"));
             Directory.Move(_partial, _path);
             FileSync.FlushName(_path);
         }
@@ -114,10 +144,13 @@ internal sealed class DatabaseDirectory : IDisposable
         );
     }
 
-    private void WriteList()
+    private static IEnumerable<string> ReadLines(string path) =>
+        File.Exists(path) ? File.ReadLines(path).Where(static each => each.Length > 0) : [];
+
+    private void WriteLines(string name, IEnumerable<string> lines)
     {
-        string path = Path.Join(_partial, ListFile);
-        File.WriteAllLines(path, _list);
+        string path = Path.Join(_partial, name);
+        File.WriteAllLines(path, lines);
         using FileStream file = File.OpenWrite(path);
         FileSync.Flush(file);
         FileSync.FlushName(path);

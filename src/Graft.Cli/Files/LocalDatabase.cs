@@ -184,12 +184,20 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
         return Warn(run, [], isDryRun ? unknown : []);
     }
 
-    private LocalDatabase Warn(Invocation run, SchemaNeed[] unmet, IEnumerable<string> unknown)
+    /// <summary>Returns why a database that doesn't meet some needs would refuse the file; otherwise null.</summary>
+    internal Failure? FindFailure(SchemaNeed[] unmet)
     {
         string? refusal = unmet.Length == Needs.Count ? Refusal : null;
-        if (refusal is not null || Array.Exists(unmet, static need => need.PreventsLoad))
+        return refusal is not null || Array.Exists(unmet, static need => need.PreventsLoad)
+            ? Refuse(refusal, unmet).Failure
+            : null;
+    }
+
+    private LocalDatabase Warn(Invocation run, SchemaNeed[] unmet, IEnumerable<string> unknown)
+    {
+        if (FindFailure(unmet) is { } failure)
         {
-            throw Refuse(refusal, unmet);
+            throw new FailureException(failure);
         }
 
         if (Refusal is not null)

@@ -93,7 +93,7 @@ internal sealed class NamedRestore(
         item = item with { Name = DatabaseNames.Normalize(name ?? run.Database ?? item.Name) };
 
         // Reading the archive may have taken hours.
-        DatabaseInfo? target = Find(await DatabaseCalls.ListAsync(run, cancellation), item);
+        DatabaseInfo? target = item.FindIn(await DatabaseCalls.ListAsync(run, cancellation));
         if (target is { Phase: DatabasePhase.Restoring } && !run.Typed.GetValue(dryRun))
         {
             item = item with { IsCreated = true, FollowsOther = await FindOwnAsync(root, item, cancellation) is null };
@@ -103,16 +103,13 @@ internal sealed class NamedRestore(
         {
             await run.Terminal.Out.WriteAsync(await replace(run.ForGroup(target.Id), given, item, cancellation));
         }
-        else if (await PlanAsync(root, connection, [item], keepsDefault: false, cancellation) is not null)
+        else if (await PlanAsync(root, connection, [item], keepsDefault: false, cancellation) is [var ready])
         {
-            await run.Terminal.Out.WriteAsync(await CreateAsync(run, given, item, cancellation));
+            await run.Terminal.Out.WriteAsync(await CreateAsync(run, given, ready, cancellation));
         }
 
         return true;
     }
-
-    private static DatabaseInfo? Find(IReadOnlyList<DatabaseInfo> present, RestoreItem item) =>
-        present.FirstOrDefault(each => each.Name == item.Name && each.Phase != DatabasePhase.Dropping);
 
     private static void ReportSkipped(Invocation run, RestoreItem item) =>
         run.Inform($"skipping {item.Name}, which is already restored");
@@ -282,7 +279,7 @@ internal sealed class NamedRestore(
         await directory.CompleteAsync(run);
     }
 
-    // Checks the names and the disk space. Returns the databases that remain to be restored, or null in a dry run.
+    // Runs all checks. Returns the databases that remain to be restored, or null in a dry run.
     private async Task<List<RestoreItem>?> PlanAsync(
         Invocation run,
         Connection connection,
@@ -293,7 +290,7 @@ internal sealed class NamedRestore(
     {
         IReadOnlyList<DatabaseInfo> present = await DatabaseCalls.ListAsync(run, cancellation);
         List<RestoreItem> remaining = items.FindAll(each => !each.IsDefault || !keepsDefault);
-        foreach (RestoreItem item in items.Where(each => !each.IsDefault && Find(present, each) is not null))
+        foreach (RestoreItem item in items.Where(each => !each.IsDefault && each.FindIn(present) is not null))
         {
             // The listed database may have been dropped meanwhile, so only this state decides.
             DatabaseInfo own = await FindOwnAsync(run, item, cancellation) ?? throw Foreign(item);
@@ -303,11 +300,12 @@ internal sealed class NamedRestore(
             }
         }
 
-        RestoreSpace space = await RestoreSpace.CheckAsync(
+        (List<RestoreItem> ready, RestoreSpace space) = await RestorePreflight.RunAsync(
             run,
             connection,
-            remaining.Sum(static each => each.Bytes),
-            null,
+            remaining,
+            present,
+            run.Typed.GetValue(dryRun),
             cancellation
         );
         if (!run.Typed.GetValue(dryRun))
@@ -317,7 +315,7 @@ internal sealed class NamedRestore(
                 ReportSkipped(run, item);
             }
 
-            return remaining;
+            return ready;
         }
 
         string document = JsonText.OfKind("DatabasesRestorePlan", json =>
@@ -347,7 +345,7 @@ internal sealed class NamedRestore(
 
         string ActionFor(RestoreItem item) =>
             !remaining.Contains(item) ? "skip"
-            : Find(present, item) is null ? "create"
+            : item.FindIn(present) is null ? "create"
             : "replace";
     }
 

@@ -170,7 +170,7 @@ internal static class RestoreVerb
                 string file = item?.Path ?? scratch.PathOf("archived.db");
                 metadata = item is null
                     ? (await archive.ReadAsync(run, given, file, selection: null, target, cancellation)).Metadata
-                    : await item.PlanAsync!(target, cancellation);
+                    : await item.PlanAsync(target, cancellation);
                 planned = metadata.Extensions is { } list ? ExtensionFlag.Load(run).With(list) : null;
                 source = Read(file, scratch, run, SqlTimeZone.Utc, out _, extensions: planned);
                 File.Delete(file);
@@ -325,8 +325,8 @@ internal static class RestoreVerb
         return content;
     }
 
-    // Makes a private copy of the database to upload, which no other process can modify.
-    private static LocalDatabase Read(
+    /// <summary>Makes and checks a private copy of the database to upload, which no other process can modify.</summary>
+    internal static LocalDatabase Read(
         string path,
         ScratchDirectory scratch,
         Invocation run,

@@ -69,10 +69,39 @@ internal sealed class DatabasesApi(ClusterView cluster)
         IReadOnlyList<DatabaseInfo> all = exchange.Parameters.Has("noleader")
             ? Lifecycle.List()
             : await Lifecycle.ListAsync(exchange.Timeout, exchange.Aborted);
-        await RespondAsync(
-            exchange,
-            new JsonObject { ["databases"] = new JsonArray([.. all.Select(Describe)]), ["limit"] = GroupNames.CountMax }
-        );
+        var response = new JsonObject
+        {
+            ["databases"] = new JsonArray([.. all.Select(Describe)]),
+            ["limit"] = GroupNames.CountMax,
+        };
+        if (exchange.Parameters.Has("capacity"))
+        {
+            response["capacity"] = await DescribeCapacityAsync(exchange);
+        }
+
+        await RespondAsync(exchange, response);
+    }
+
+    // Lets a restore check a file against extensions that no database has enabled yet.
+    private async Task<JsonObject> DescribeCapacityAsync(RequestContext exchange)
+    {
+        var extensions = new JsonObject();
+        foreach (
+            LoadedExtension each in cluster.Databases?.Find(GraftNode.DefaultGroup)?.Machine.Extensions.Loaded ?? []
+        )
+        {
+            extensions[each.Label] = new JsonArray([
+                .. each.Names.Order(StringComparer.Ordinal).Select(static name => (JsonNode)name),
+            ]);
+        }
+
+        return new JsonObject
+        {
+            ["databases"] = Math.Min(GroupNames.CountMax, Lifecycle.DescriptorCapacity),
+            ["load_size"] = cluster.Options.LoadBytesMax,
+            ["creation_problem"] = await Lifecycle.FindCreationProblemAsync(exchange.Timeout, exchange.Aborted),
+            ["extensions"] = extensions,
+        };
     }
 
     private async Task CreateAsync(RequestContext exchange)

@@ -97,6 +97,21 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         }
     }
 
+    /// <summary>Returns why the cluster can't create any database; null if it can.</summary>
+    internal async Task<string?> FindCreationProblemAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        CallerContext.Leave();
+        try
+        {
+            await ThrowIfUnsupportedAsync(new Attempts(host.Node.Runtime.Clock, timeout, cancellation));
+            return null;
+        }
+        catch (DatabaseException refused) when (refused.Error == DatabaseError.Unsupported)
+        {
+            return refused.Message;
+        }
+    }
+
     /// <summary>Lists the databases, including every creation and drop that has completed.</summary>
     internal async Task<IReadOnlyList<DatabaseInfo>> ListAsync(TimeSpan timeout, CancellationToken cancellation)
     {

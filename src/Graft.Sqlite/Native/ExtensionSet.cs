@@ -20,6 +20,9 @@ internal sealed class ExtensionSet
 
     internal ExtensionList Enabled { get; }
 
+    /// <summary>All extensions of this node, whether enabled or not.</summary>
+    internal IReadOnlyList<LoadedExtension> Loaded => _available;
+
     /// <summary>All extensions of this node, separated by commas; null if there are none.</summary>
     internal string? Available { get; }
 

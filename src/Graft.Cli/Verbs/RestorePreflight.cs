@@ -1,0 +1,180 @@
+using Graft.Consensus;
+using Graft.Network;
+using Graft.Sqlite;
+
+namespace Graft.Cli;
+
+/// <summary>
+/// Checks all databases of a restore before the first one is created. A dry run consists of these checks.
+/// </summary>
+internal sealed class RestorePreflight
+{
+    // Stands for a database that doesn't exist yet. No database gets this ID.
+    private static readonly GroupId NewGroup = new(GroupNames.FirstIdOf(Epoch.First).Value - 1);
+
+    private readonly Invocation _run;
+    private readonly ClusterCapacity _capacity;
+    private readonly RestoreExtensions _extensions;
+    private readonly RestoreTarget _created;
+
+    private RestorePreflight(Invocation run, ClusterCapacity capacity, RestoreExtensions extensions, RestoreTarget main)
+    {
+        (_run, _capacity, _extensions) = (run, capacity, extensions);
+        _created = main with
+        {
+            Group = NewGroup,
+            Accounts = AccountList.Empty,
+            IsCreated = true,
+            Leader = ExtensionFacts.Enabled.Set(main.Leader, main.Extensions is null ? null : ExtensionList.NoneText),
+        };
+    }
+
+    /// <summary>Checks the databases, and changes nothing.</summary>
+    /// <param name="run">The invocation, for the default database.</param>
+    /// <param name="connection">The connection to the default database.</param>
+    /// <param name="items">The databases to restore.</param>
+    /// <param name="present">The cluster's databases.</param>
+    /// <param name="isDryRun">Whether to print the warnings that the restore of each database would print.</param>
+    /// <param name="cancellation">Canceled on Ctrl+C.</param>
+    /// <returns>The databases, ready to be restored, and the nodes' disk space.</returns>
+    /// <exception cref="FailureException">A database can't be restored.</exception>
+    internal static async Task<(List<RestoreItem> Items, RestoreSpace Space)> RunAsync(
+        Invocation run,
+        Connection connection,
+        List<RestoreItem> items,
+        IReadOnlyList<DatabaseInfo> present,
+        bool isDryRun,
+        CancellationToken cancellation
+    )
+    {
+        ClusterCapacity capacity = await DatabaseCalls.QueryCapacityAsync(run, cancellation);
+        CheckCreations(items.FindAll(each => each.FindIn(present) is null), present, capacity);
+        long bytes = items.Sum(static each => each.Bytes);
+        RestoreSpace space = await RestoreSpace.CheckAsync(run, connection, bytes, null, cancellation);
+        var extensions = new RestoreExtensions(
+            capacity.Extensions
+                ?? [.. ExtensionFlag.Load(run).Loaded.Select(static each => (each.Label, each.Names.ToArray()))],
+            space.Reports
+        );
+        RestoreTarget main = await RestoreTarget.QueryAsync(run, connection, false, false, cancellation);
+        var preflight = new RestorePreflight(run, capacity, extensions, main);
+        List<RestoreItem> ready = [];
+        foreach (RestoreItem item in items)
+        {
+            try
+            {
+                await using WaitNotice notice = WaitNotice.Begin(run, $"checking {item.Name}");
+                ready.Add(await preflight.CheckAsync(item, item.FindIn(present), isDryRun, cancellation));
+            }
+            catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+            {
+                throw RestoreItem.Refuse(item.Name, failed.Failure);
+            }
+        }
+
+        return (ready, space);
+    }
+
+    private static void CheckCreations(
+        List<RestoreItem> created,
+        IReadOnlyList<DatabaseInfo> present,
+        ClusterCapacity capacity
+    )
+    {
+        if (created is [var first, ..] && capacity.CreationProblem is { } problem)
+        {
+            throw RestoreItem.Refuse(
+                first.Name,
+                new Failure(FailureCode.Refused, "the cluster can't create it") { Facts = [problem] }
+            );
+        }
+
+        // A creation waits for the drop of the same name, but other drops may take any time.
+        int count = present.Count(each =>
+            GroupNames.IsAssigned(each.Id)
+            && each.Phase != DatabasePhase.Unregistered
+            && !created.Exists(item => item.Name == each.Name)
+        );
+        if (created.ElementAtOrDefault(Math.Max(0, capacity.DatabasesMax - count)) is { } excess)
+        {
+            throw RestoreItem.Refuse(
+                excess.Name,
+                new Failure(FailureCode.Refused, $"the limit is {Words.Count(capacity.DatabasesMax, "named database")}")
+                {
+                    Facts = [$"the cluster has {count}, and the restore would add {created.Count}"],
+                    Hints =
+                    [
+                        capacity.DatabasesMax < GroupNames.CountMax
+                            ? "raise the limit on open files (ulimit -n) on all nodes"
+                            : "drop databases, or restore into a new cluster",
+                    ],
+                }
+            );
+        }
+    }
+
+    private async Task<RestoreItem> CheckAsync(
+        RestoreItem item,
+        DatabaseInfo? existing,
+        bool isDryRun,
+        CancellationToken cancellation
+    )
+    {
+        if (item.Bytes > _capacity.LoadBytesMax)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"the file has {Words.Bytes(item.Bytes)}, which is too large to load")
+                {
+                    Facts = [$"the node accepts up to {Words.Bytes(_capacity.LoadBytesMax)}"],
+                    Hints = ["raise the nodes' LoadBytesMax, or restore a smaller copy"],
+                }
+            );
+        }
+
+        using var scratch = new ScratchDirectory();
+        LocalDatabase source = RestoreVerb.Read(item.Path, scratch, _run, SqlTimeZone.Utc, out _);
+        RestoreTarget target = existing is null ? _created : await QueryAsync(existing, cancellation);
+        MetadataRestore plan = await item.PlanAsync(target, cancellation);
+        SchemaNeed[] unmet = _extensions.Check(_run, source.Needs, plan, target);
+        if (source.FindFailure(unmet) is { } failure)
+        {
+            string hint =
+                "start every node with the extension that provides the missing names (--extension NAME@VERSION=FILE)"
+                + (_capacity.Extensions is null ? ", and pass that flag to this command too" : "");
+            throw new FailureException(failure with { Hints = [hint] });
+        }
+
+        if (item.MaxBytes > 0 && item.Bytes > item.MaxBytes)
+        {
+            _run.Warn($"warning: {item.Name} is larger than its max-size, so writes that add data may fail");
+        }
+
+        IEnumerable<string> warnings = unmet
+            .Select(static need => need.Warning)
+            .Concat(source.Warnings)
+            .Concat(plan.Report.Warnings);
+        foreach (string warning in isDryRun ? warnings : [])
+        {
+            _run.Warn($"warning: database {item.Name}: {warning}");
+        }
+
+        return item;
+    }
+
+    // A named database exists only if an interrupted restore has created it.
+    private async Task<RestoreTarget> QueryAsync(DatabaseInfo database, CancellationToken cancellation)
+    {
+        Invocation run = _run.ForGroup(database.Id);
+        await using var connection = new Connection(run);
+        (IReadOnlyList<string> tables, _, bool enforcesKeys, _) = await RestoreVerb.InspectAsync(
+            run,
+            connection,
+            cancellation
+        );
+        return await RestoreTarget.QueryAsync(run, connection, tables.Count > 0, false, cancellation) with
+        {
+            ForeignKeys = enforcesKeys,
+            IsCreated = GroupNames.IsAssigned(database.Id),
+        };
+    }
+}
