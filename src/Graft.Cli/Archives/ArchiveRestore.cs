@@ -467,6 +467,7 @@ internal sealed class ArchiveRestore
                 bool allowsOlder = run.Typed.GetValue(_allowsOlder);
                 earlier.Newest ??= await ArchivedMetadata.ReadNewestAsync(run, source, allowsOlder, cancellation);
                 (found, lostAfter) = earlier.Newest.Value;
+                found = ArchivedMetadata.WithExtensionsOf(restored.Metadata, found);
             }
 
             if (lostAfter is { } time && (restoresAccounts || target.IsNew))

@@ -46,6 +46,20 @@ internal static class ArchivedMetadata
         return isOld ? null : other;
     }
 
+    /// <summary>Keeps the restore point's extensions, which its data may need, if one was removed later.</summary>
+    internal static ClusterMetadata WithExtensionsOf(ClusterMetadata? restored, ClusterMetadata newest)
+    {
+        return NamesOf(restored).Except(NamesOf(newest), StringComparer.Ordinal).Any()
+            ? newest with
+            {
+                Extensions = restored?.Extensions,
+            }
+            : newest;
+
+        static IEnumerable<string> NamesOf(ClusterMetadata? metadata) =>
+            metadata?.Extensions?.Labels.Select(static label => label.Split('@')[0]) ?? [];
+    }
+
     /// <summary>Replays a SQL database to its newest state, and returns the metadata.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="source">The archived group.</param>

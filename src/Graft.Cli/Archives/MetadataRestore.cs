@@ -17,6 +17,7 @@ internal sealed class MetadataRestore
     private const string Settings = "settings";
     private const string Webhooks = "webhooks";
     private const string NoneArchived = "the archived cluster had none";
+    private const string NoneSaved = "a backup has none";
 
     private readonly List<(string Text, byte[] Command)> _settings = [];
     private readonly List<Webhook> _webhooks = [];
@@ -32,8 +33,23 @@ internal sealed class MetadataRestore
     /// <summary>The extensions that the source had enabled; null if they are unknown.</summary>
     internal ExtensionList? SourceExtensions { get; private set; }
 
-    /// <summary>The plan for a backup file or directory.</summary>
-    internal static MetadataRestore OfBackup() => Nothing("a backup has none");
+    /// <summary>The plan for a backup that has only data.</summary>
+    internal static MetadataRestore OfBackup() => Nothing(NoneSaved);
+
+    /// <summary>The plan for a database in the output of <c>graft backup --all</c>.</summary>
+    internal static MetadataRestore OfDirectory(SavedSettings saved, RestoreTarget target)
+    {
+        if (saved.Keys.IsEmpty)
+        {
+            return OfBackup();
+        }
+
+        var plan = new MetadataRestore();
+        plan.Report.Omit(Accounts, NoneSaved);
+        plan.PlanSettings(saved.Values, target, target.IsNew || target.IsCreated, saved.Keys.Contains);
+        plan.Report.Omit(Webhooks, NoneSaved);
+        return plan;
+    }
 
     /// <summary>Returns a plan that restores only the data.</summary>
     internal static MetadataRestore Nothing(string reason)
@@ -68,7 +84,7 @@ internal sealed class MetadataRestore
         }
 
         bool isNew = (target.IsNew || target.IsCreated) && source != target.Cluster;
-        plan.PlanSettings(archived, target, isNew);
+        plan.PlanSettings(archived, target, isNew, static _ => true);
         plan.PlanWebhooks(archived.Webhooks, target, isNew);
         return plan;
     }
@@ -284,13 +300,15 @@ internal sealed class MetadataRestore
         };
     }
 
-    private void PlanSettings(ClusterMetadata archived, RestoreTarget target, bool isNew)
+    private void PlanSettings(ClusterMetadata archived, RestoreTarget target, bool isNew, Func<string, bool> hasKey)
     {
         SourceExtensions = archived.Extensions;
         List<string> restored = [];
         List<string> omitted = [];
         foreach (
-            ArchivedSetting setting in ListSettings(archived, target.Leader).Concat(ListDurations(archived, target))
+            ArchivedSetting setting in ListSettings(archived, target.Leader)
+                .Concat(ListDurations(archived, target))
+                .Where(each => hasKey(each.Key))
         )
         {
             string text = $"{setting.Key}={setting.Value}";

@@ -20,6 +20,26 @@ internal sealed class RestoreExtensions(
             ),
         ];
 
+    /// <summary>Adds the extensions that a schema needs to a list. Returns null if there are none to add.</summary>
+    internal ExtensionList? Infer(IReadOnlyList<SchemaNeed> needs, ExtensionList enabled)
+    {
+        ExtensionList list = enabled;
+        foreach ((string label, string[] names) in Enumerable.Reverse(known))
+        {
+            // A database can have neither two versions of an extension, nor two extensions that share a name.
+            if (
+                Array.Exists(FindUnmet(needs, list), need =>
+                    need.Kind != SchemaNeed.Collation && names.Contains(need.Name)
+                ) && !list.Labels.Any(other => NamesOf(other)?.Any(names.Contains) == true)
+            )
+            {
+                list = ExtensionList.TryParse(string.Join(',', list.Labels.Append(label))) ?? list;
+            }
+        }
+
+        return list == enabled ? null : list;
+    }
+
     /// <summary>Checks that the extensions that a database will have are on all nodes, and are sufficient.</summary>
     /// <param name="run">The invocation for the database.</param>
     /// <param name="needs">What the schema needs.</param>

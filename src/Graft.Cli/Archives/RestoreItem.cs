@@ -24,6 +24,9 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     /// <summary>The size limit; zero for none.</summary>
     internal long MaxBytes { get; private init; }
 
+    /// <summary>The settings in a backup directory.</summary>
+    internal SavedSettings Settings { get; init; } = SavedSettings.None;
+
     internal bool IsDefault => DatabaseNames.IsDefault(Name);
 
     internal long Bytes => new FileInfo(Path).Length;
@@ -58,6 +61,7 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
         {
             Dictionary<string, long> limits = DatabaseDirectory.ReadLimits(directory);
             Dictionary<string, string> hashes = DatabaseDirectory.ReadHashes(directory);
+            Dictionary<string, SavedSettings> settings = DatabaseDirectory.ReadSettings(directory);
             foreach (
                 string path in Directory
                     .GetFiles(directory, $"*{DatabaseDirectory.Extension}")
@@ -74,7 +78,13 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
                     );
                 }
 
-                items.Add(item with { MaxBytes = limits.GetValueOrDefault(name) });
+                items.Add(
+                    item with
+                    {
+                        MaxBytes = limits.GetValueOrDefault(name),
+                        Settings = settings.GetValueOrDefault(name, SavedSettings.None),
+                    }
+                );
             }
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
@@ -99,7 +109,7 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
 
     /// <summary>Plans the restore of the accounts, settings and webhooks.</summary>
     internal async Task<MetadataRestore> PlanAsync(RestoreTarget target, CancellationToken cancellation) =>
-        PlanArchived is null ? MetadataRestore.OfBackup() : await PlanArchived(target, cancellation);
+        PlanArchived is null ? MetadataRestore.OfDirectory(Settings, target) : await PlanArchived(target, cancellation);
 
     /// <summary>Returns the database that has the target's name, unless it is being dropped.</summary>
     internal DatabaseInfo? FindIn(IReadOnlyList<DatabaseInfo> present) =>

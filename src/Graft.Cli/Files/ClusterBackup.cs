@@ -24,7 +24,7 @@ internal static class ClusterBackup
         }
 
         await directory.CompleteAsync(run);
-        run.Inform("a backup has no accounts or settings; an archive does (graft help continuous-backup)");
+        run.Inform("a backup has no accounts or webhooks; an archive does (graft help continuous-backup)");
         foreach ((Invocation selected, Backup backup) in stored)
         {
             using var http = new NodeHttp(selected, [backup.Node]);
@@ -61,6 +61,10 @@ internal static class ClusterBackup
                     run.Warn($"the restore of {database.Name} is unfinished, so its backup may lack data");
                 }
 
+                directory.AddSettings(
+                    database.Name,
+                    await QuerySettingsAsync(selected, connection, backup, database.Name, cancellation)
+                );
                 directory.Add(database.Name, backup.Database, backup.Index);
                 directory.Expect(database.Name, database.MaxBytes, backup.IsRestoring);
                 stored.Add((selected, backup));
@@ -79,6 +83,38 @@ internal static class ClusterBackup
                     );
                 }
             }
+        }
+    }
+
+    // The node that made the copy has applied all changes of settings that precede the copy, and needs no quorum.
+    private static async Task<string[]> QuerySettingsAsync(
+        Invocation run,
+        Connection connection,
+        Backup backup,
+        string name,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            NodeReport report = await NodeReport.QueryAsync(run, backup.Node, run.Timeout, false, cancellation);
+            byte[] query = SqlWire.Encode(
+                new SqlQuery([new SqlStatement("PRAGMA foreign_keys")]) { TimeMax = run.Timeout }
+            );
+            QueryResult read = await connection.CallAsync(
+                CallKind.Read,
+                async (client, cancel) => await client.QueryAsync(query, ReadConsistency.Local, default, cancel),
+                cancellation
+            );
+            return SavedSettings.Format(
+                report.Vitals,
+                SqlWire.DecodeAnswer(read.Answer).Results is [SqlRows rows] ? rows[0][0].Integer != 0 : null
+            );
+        }
+        catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+        {
+            run.Warn($"warning: the backup has the data of {name}, but not its settings: {failed.Failure.Message}");
+            return [];
         }
     }
 }

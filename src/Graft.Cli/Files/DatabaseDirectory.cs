@@ -16,11 +16,15 @@ internal sealed class DatabaseDirectory : IDisposable
     private const string ListFile = "databases.txt";
     private const string Unfinished = "unfinished";
 
+    // Has a line "NAME KEY=VALUE" for each setting. Version 0.5.0 would reject these in the list.
+    private const string SettingsFile = "settings.txt";
+
     private readonly string _path;
     private readonly ScratchDirectory _scratch;
     private readonly string _partial;
     private readonly List<(string Name, LocalDatabase File, ulong Index)> _files = [];
     private readonly List<string> _list = [];
+    private readonly List<string> _settings = [];
 
     /// <exception cref="FailureException">The path exists, or its parent isn't writable.</exception>
     internal DatabaseDirectory(string path)
@@ -82,6 +86,35 @@ internal sealed class DatabaseDirectory : IDisposable
             );
     }
 
+    /// <summary>Returns the settings by name. Version 0.5.0 recorded none.</summary>
+    /// <exception cref="FailureException">A line is malformed.</exception>
+    internal static Dictionary<string, SavedSettings> ReadSettings(string directory)
+    {
+        string path = Path.Join(directory, SettingsFile);
+        var settings = new Dictionary<string, SavedSettings>(StringComparer.Ordinal);
+        foreach (string line in ReadLines(path))
+        {
+            try
+            {
+                if (
+                    line.Trim().Split(' ', 2) is not [var name, var pair]
+                    || pair.Split('=', 2) is not [var key, var value]
+                )
+                {
+                    throw Failure.Usage("expected a database's name and KEY=VALUE");
+                }
+
+                settings[name] = settings.GetValueOrDefault(name, SavedSettings.None).With(key, value);
+            }
+            catch (FailureException invalid)
+            {
+                throw Failure.Usage($"{path}: {invalid.Failure.Message}", $"correct or delete the line '{line}'");
+            }
+        }
+
+        return settings;
+    }
+
     /// <summary>Returns the recorded checksums by name.</summary>
     internal static Dictionary<string, string> ReadHashes(string directory)
     {
@@ -120,12 +153,17 @@ internal sealed class DatabaseDirectory : IDisposable
     internal void Add(string name, LocalDatabase file, ulong index) =>
         _files.Add((name, file with { Path = Path.Join(_path, name + Extension) }, index));
 
+    /// <summary>Records a database's settings, as formatted by <see cref="SavedSettings"/>.</summary>
+    internal void AddSettings(string name, IEnumerable<string> settings) =>
+        _settings.AddRange(settings.Select(each => $"{name} {each}"));
+
     /// <summary>Gives the directory its name, and prints the contents.</summary>
     internal async Task CompleteAsync(Invocation run)
     {
         try
         {
             WriteLines(ListFile, _list);
+            WriteLines(SettingsFile, _settings);
             WriteLines(HashFile, _files.Select(each => $"{HashOf(PathOf(each.Name))}  {each.Name}{Extension}"));
             Directory.Move(_partial, _path);
             FileSync.FlushName(_path);

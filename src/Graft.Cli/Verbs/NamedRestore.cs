@@ -273,6 +273,7 @@ internal sealed class NamedRestore(
         foreach (RestoreItem item in await archive.ReadAllAsync(run, open, null, directory.PathOf, cancellation))
         {
             directory.Add(item.Name, item.Archived!.Database, item.Archived.Last.Value);
+            directory.AddSettings(item.Name, SavedSettings.Format(item.Archived.Metadata));
             directory.Expect(item.Name, item.MaxBytes, item.Archived.State is { IsRestoring: true });
         }
 

@@ -134,6 +134,16 @@ internal sealed class RestorePreflight
         using var scratch = new ScratchDirectory();
         LocalDatabase source = RestoreVerb.Read(item.Path, scratch, _run, SqlTimeZone.Utc, out _);
         RestoreTarget target = existing is null ? _created : await QueryAsync(existing, cancellation);
+        if (
+            item.Archived is null
+            && item.Settings.Values.Extensions is null
+            && _extensions.Infer(source.Needs, target.Extensions ?? ExtensionList.None) is { } inferred
+        )
+        {
+            _run.Inform($"the backup doesn't list the extensions of {item.Name}; its schema needs {inferred}");
+            item = item with { Settings = item.Settings.With(ExtensionList.Key, $"{inferred}") };
+        }
+
         MetadataRestore plan = await item.PlanAsync(target, cancellation);
         SchemaNeed[] unmet = _extensions.Check(_run, source.Needs, plan, target);
         if (source.FindFailure(unmet) is { } failure)

@@ -121,7 +121,7 @@ internal static class RestoreVerb
             using var scratch = new ScratchDirectory();
             bool usesLocalTime = false;
             LocalDatabase? source = null;
-            if (!isArchive)
+            if (!isArchive && item is null)
             {
                 await using WaitNotice notice = WaitNotice.Begin(run, $"checking {given}");
                 source = Read(given, scratch, run, SqlTimeZone.Utc, out usesLocalTime, run.Warn);
@@ -173,7 +173,10 @@ internal static class RestoreVerb
                     : await item.PlanAsync(target, cancellation);
                 planned = metadata.Extensions is { } list ? ExtensionFlag.Load(run).With(list) : null;
                 source = Read(file, scratch, run, SqlTimeZone.Utc, out _, extensions: planned);
-                File.Delete(file);
+                if (isArchive)
+                {
+                    File.Delete(file);
+                }
 
                 // The name may have a new owner by now.
                 isOther =
@@ -182,7 +185,7 @@ internal static class RestoreVerb
                     && (!item.IsDefault || archived.State is not null)
                     && target.OriginOf(archived.Source) != target.Cluster;
             }
-            else if (item is null)
+            else
             {
                 await GroupLabels.ReportOmittedAsync(run, run.Seeds.Addresses[0], cancellation);
             }
