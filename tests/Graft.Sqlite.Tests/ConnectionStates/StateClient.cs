@@ -47,6 +47,11 @@ internal sealed class StateClient(SqliteDatabase database)
         try
         {
             SqlAnswer? answer = await SendAsync(sql);
+            if (_transaction is not null && answer?.Connection is { } returned)
+            {
+                answer = answer with { Connection = returned with { IsUnchanged = false } };
+            }
+
             State = answer is null ? State : State.After(answer);
             text = (answer?.FirstFailure ?? answer?.Results[^1]) is { } result and not SqlChange
                 ? TestDatabase.Text(result)
