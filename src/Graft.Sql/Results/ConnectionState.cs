@@ -40,7 +40,7 @@ internal sealed record ConnectionState
 
     /// <summary>
     /// In a response, whether the request changed nothing. A client may read the end of a streamed result after later
-    /// requests, and must not go back to the older values then.
+    /// requests, and must not go back to the older values then. Clients must ignore the flag within a transaction.
     /// </summary>
     internal bool IsUnchanged { get; init; }
 

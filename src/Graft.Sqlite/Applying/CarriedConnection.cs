@@ -6,7 +6,7 @@ namespace Graft.Sqlite;
 /// </summary>
 internal sealed class CarriedConnection(WriterSession session)
 {
-    // The state that the client has, without its temporary objects; null if the request has no connection.
+    // The state that the client has sent, without its temporary objects; null if the request has no connection.
     private ConnectionState? _known;
     private TemporaryImage _before = TemporaryImage.Empty;
     private TemporaryImage? _after;
@@ -107,6 +107,9 @@ internal sealed class CarriedConnection(WriterSession session)
     }
 
     /// <summary>Returns the state for a response; null if the request has no connection.</summary>
+    /// <remarks>
+    /// Must have no side effects: a replay reports nothing between its calls, and must reach the same commit result.
+    /// </remarks>
     /// <param name="changes">The value of <c>changes()</c>.</param>
     /// <param name="isCommitted">Whether to include the objects from <see cref="PrepareCommit"/>.</param>
     internal ConnectionState? Report(int changes, bool isCommitted)
@@ -116,7 +119,7 @@ internal sealed class CarriedConnection(WriterSession session)
             return null;
         }
 
-        _known = new ConnectionState
+        var state = new ConnectionState
         {
             LastRowId = session.Hooks.State().LastRowId,
             Changes = Math.Max(0, changes),
@@ -125,9 +128,9 @@ internal sealed class CarriedConnection(WriterSession session)
             Future = known.Future,
             MayEnd = known.MayEnd,
         };
-        return isCommitted && _after is not null ? _known with { Temporary = _after }
-            : _known == known ? _known with { IsUnchanged = true }
-            : _known;
+        return isCommitted && _after is not null ? state with { Temporary = _after }
+            : state == known ? state with { IsUnchanged = true }
+            : state;
     }
 
     // Rows from earlier commits may be the only copy of deleted data, and may have moved into a discarded table.

@@ -23,6 +23,9 @@ internal sealed class Reexecutor(
 {
     private const int PartBytes = 64 << 10;
 
+    // The newest rule set under which a node of release 0.5.0 can lead.
+    private const int RulesOf050 = 6;
+
     private byte[]? _discardedPart;
     private OverlayExecutor? _executor;
     private ExecutionId _lastApplied;
@@ -108,6 +111,13 @@ internal sealed class Reexecutor(
         return (effects.Change, effects.Cause, effects.ChangesSettings);
     }
 
+    // If a 0.5.0 leader committed a transaction without a replay, it set the flag relative to the last call's response,
+    // which the log doesn't contain. The state is the last part of a result.
+    private static ReadOnlySpan<byte> WithoutUnchangedFlag(ReadOnlyMemory<byte> result) =>
+        SqlAnswerCodec.Decode(result).Connection is { IsUnchanged: true } state
+            ? (byte[])[.. result.Span[..^state.Size], .. (state with { IsUnchanged = false }).Encode()]
+            : result.Span;
+
     private void Report(ReplacementCause cause)
     {
         if (cause == ReplacementCause.Load)
@@ -138,7 +148,11 @@ internal sealed class Reexecutor(
             _lastExecuted = applied.Id;
             bool isSame =
                 applied.Result.Span.SequenceEqual(execution.Result.Span)
-                || applied.Result.Span.SequenceEqual(execution.BriefResult.Span);
+                || applied.Result.Span.SequenceEqual(execution.BriefResult.Span)
+                || (
+                    executor.Rules.Number <= RulesOf050
+                    && WithoutUnchangedFlag(applied.Result).SequenceEqual(WithoutUnchangedFlag(execution.Result))
+                );
             return isSame && !execution.EndsExecutor ? null : "its command had another result than on the leader";
         }
         catch (SqliteLibraryException missing)
