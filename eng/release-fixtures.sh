@@ -137,6 +137,42 @@ record_archive() {
   pack "$1/archive" archive
 }
 
+# A node and its archive, in which transactions that held the write lock delete rows and follow a plain DELETE. The
+# statements are sent one at a time, as an application sends them.
+record_undo() {
+  mkdir -p "$work"/undo/{server,archive}
+  cd "$work/undo"
+  echo "the cluster secret of the release fixtures" >server/secret
+  chmod 600 server/secret
+  start_node --archive "$PWD/archive"
+  admin user add root admin --no-password
+  admin token create root --expires never >server/root.token
+  admin command "
+    CREATE TABLE plain(id INTEGER PRIMARY KEY, item);
+    CREATE TABLE inside(id INTEGER PRIMARY KEY, item);
+    CREATE TABLE people(name);
+    INSERT INTO plain(item) VALUES ('lamp'), ('desk'), ('mat');
+    INSERT INTO inside SELECT * FROM plain"
+  admin command "DELETE FROM plain"
+  python3 - "$address" <<'PYTHON'
+import json, sys, urllib.request
+headers = {"Content-Type": "application/json", "Authorization": "Bearer " + open("server/root.token").read().strip()}
+baton = None
+for sql in ("BEGIN", "DELETE FROM inside", "COMMIT",
+            "BEGIN IMMEDIATE", "PRAGMA defer_foreign_keys=ON", "CREATE TABLE later(a)", "COMMIT",
+            "BEGIN IMMEDIATE", "INSERT INTO people VALUES ('Ada')", "COMMIT"):
+    body = json.dumps({"baton": baton, "requests": [{"type": "execute", "stmt": {"sql": sql}}]}).encode()
+    request = urllib.request.Request(f"http://{sys.argv[1]}/v2/pipeline", body, headers)
+    response = json.load(urllib.request.urlopen(request))
+    assert response["results"][0]["type"] == "ok", response
+    baton = response["baton"]
+PYTHON
+  admin command "INSERT INTO people(name) VALUES ('Niklaus')"
+  wait_until is_archived
+  stop_node TERM
+  pack undo .
+}
+
 is_upload_archived() {
   rm -rf ../restored
   "$graft" restore ../run-archive --files media --to ../restored && test -s ../restored/last.txt
@@ -184,5 +220,6 @@ record_server statements --replication statements
 record_archive statements
 record_server switched --replication statements --archive "$work/switched/archive"
 record_archive switched
+record_undo
 record_run
 record_library

@@ -1,0 +1,59 @@
+using System.IO.Compression;
+using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
+using Graft.Network;
+using Graft.Server;
+using Graft.Sqlite;
+using Graft.Testing;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Undoes writes in an archive that a release wrote. <c>tests/Releases/README.md</c> describes it.</summary>
+[Trait("Tier", "All")]
+public sealed class ReleasedUndoTests : IDisposable
+{
+    private readonly string _root = Directory.CreateTempSubdirectory("graft-released-").FullName;
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Theory]
+    [InlineData("plain")]
+    [InlineData("inside")]
+    public async Task A_write_in_or_before_a_transaction_of_release_0_5_0_is_undone(string table)
+    {
+        Assert.SkipUnless(
+            SqliteLibrary.Load(null).Version == "3.53.4"
+                && OperatingSystem.IsLinux()
+                && RuntimeInformation.ProcessArchitecture == Architecture.X64,
+            "Replaying the fixture's log requires the SQLite library that wrote it, which the fixture omits."
+        );
+        string fixture = Path.Join(SourceTree.Root, "tests", "Releases", "0.5.0", "undo.zip");
+        await ZipFile.ExtractToDirectoryAsync(fixture, _root, Token);
+        string archive = Path.Join(_root, "archive");
+        await using GraftServer server = await GraftServer.StartAsync(
+            new ServerOptions
+            {
+                DataDirectory = Path.Join(_root, "server", "data"),
+                Listen = new NodeAddress("127.0.0.1", 0),
+                Found = true,
+                SecretFile = Path.Join(_root, "server", "secret"),
+                Archive = archive,
+            },
+            Token
+        );
+        await Poll.UntilAsync(() => server.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number);
+        string[] root = ["-c", $"{server.Address}", "--token-file", Path.Join(_root, "server", "root.token")];
+        string found = await RunAsync("archive", "find", archive, $"DELETE FROM {table}", "--json");
+        string entry = $"{JsonNode.Parse(found)!["writes"]![0]!["index"]}";
+
+        await RunAsync(["archive", "undo", archive, entry, "--yes", .. root]);
+
+        string items = await RunAsync(["query", $"SELECT * FROM {table}", "--csv", "--no-header", .. root]);
+        Assert.Equal("1,lamp 2,desk 3,mat", items.ReplaceLineEndings(" ").Trim());
+    }
+
+    private static async Task<string> RunAsync(params string[] words) =>
+        (await new TestTerminal().ExpectAsync(0, words)).Out;
+}
