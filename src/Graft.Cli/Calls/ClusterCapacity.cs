@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Graft.Network;
 
 namespace Graft.Cli;
 

@@ -197,7 +197,9 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     {
         if (FindFailure(unmet) is { } failure)
         {
-            throw new FailureException(failure);
+            string hint = $"graft configuration set extensions=NAME@VERSION{run.Seeds.CommandSuffix}";
+            bool needsExtension = Array.Exists(unmet, static need => need.Kind != SchemaNeed.Collation);
+            throw new FailureException(failure with { Hints = needsExtension ? [hint] : [] });
         }
 
         if (Refusal is not null)

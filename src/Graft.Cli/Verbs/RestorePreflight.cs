@@ -1,5 +1,4 @@
 using Graft.Consensus;
-using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -16,6 +15,7 @@ internal sealed class RestorePreflight
     private readonly ClusterCapacity _capacity;
     private readonly RestoreExtensions _extensions;
     private readonly RestoreTarget _created;
+    private readonly List<string> _warnings = [];
 
     private RestorePreflight(Invocation run, ClusterCapacity capacity, RestoreExtensions extensions, RestoreTarget main)
     {
@@ -72,6 +72,7 @@ internal sealed class RestorePreflight
             }
         }
 
+        preflight._warnings.ForEach(run.Warn);
         return (ready, space);
     }
 
@@ -156,7 +157,7 @@ internal sealed class RestorePreflight
 
         if (item.MaxBytes > 0 && item.Bytes > item.MaxBytes)
         {
-            _run.Warn($"warning: {item.Name} is larger than its max-size, so writes that add data may fail");
+            _warnings.Add($"warning: {item.Name} is larger than its max-size, so writes that add data may fail");
         }
 
         IEnumerable<string> warnings = unmet
@@ -165,7 +166,7 @@ internal sealed class RestorePreflight
             .Concat(plan.Report.Warnings);
         foreach (string warning in isDryRun ? warnings : [])
         {
-            _run.Warn($"warning: database {item.Name}: {warning}");
+            _warnings.Add($"warning: database {item.Name}: {warning}");
         }
 
         return item;
