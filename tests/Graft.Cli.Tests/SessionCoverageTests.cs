@@ -50,7 +50,6 @@ public sealed partial class SessionCoverageTests
     }
 
     [Fact]
-    [Trait("Tier", "All")]
     public void Sessions_cover_success_and_failure_of_every_flag()
     {
         HashSet<(Option, bool)> seen =
