@@ -4,7 +4,7 @@
 #   eng/release-fixtures.sh CHECKOUT OUTPUT_DIRECTORY
 #
 # CHECKOUT contains the unmodified sources of the release. tests/Releases/README.md describes the output. The script
-# requires Linux on x64, curl, python3, and two free ports from PORT on.
+# requires Linux on x64, curl, python3, cc, SQLite's headers, and two free ports from PORT on.
 set -euo pipefail
 
 checkout=$(readlink -f "${1:?the checkout of the release}")
@@ -16,7 +16,8 @@ node=
 trap '[ -z "$node" ] || kill -KILL "$node"; rm -rf "$work"' EXIT
 mkdir -p "$output"
 "$graft" --version
-dotnet build "$checkout/examples/Counter" --verbosity quiet -p:RunAnalyzers=false --output "$work/counter"
+dotnet build "$checkout/examples/Counter" --verbosity quiet -p:RunAnalyzers=false --artifacts-path "$work/build" \
+  --output "$work/counter"
 export HOME=$work GRAFT_CONFIG=none GRAFT_NO_INPUT=1 GRAFT_TIMEOUT=60s
 
 wait_until() {
@@ -173,6 +174,71 @@ PYTHON
   pack undo .
 }
 
+# The function must match ManagedExtensions.First, with which the tests open the fixture without a compiler.
+compile_extension() {
+  cc -shared -fPIC -x c -o "$1" - <<'C'
+#include <sqlite3ext.h>
+SQLITE_EXTENSION_INIT1
+
+static void bucket(sqlite3_context *context, int count, sqlite3_value **values) {
+  sqlite3_result_int64(context, sqlite3_value_int64(values[0]) % 10);
+}
+
+int sqlite3_extension_init(sqlite3 *db, char **error, const sqlite3_api_routines *api) {
+  SQLITE_EXTENSION_INIT2(api);
+  int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC | SQLITE_INNOCUOUS;
+  return sqlite3_create_function(db, "bucket", 1, flags, 0, bucket, 0, 0);
+}
+C
+}
+
+# has_archived DATABASE TEXT
+has_archived() { as_root archive find archive "$2" --database "$1" | grep -q "INSERT INTO"; }
+
+# Named databases with their own accounts, a size limit and an extension, each with writes before and after a snapshot.
+record_databases() {
+  local name
+  mkdir -p "$output/databases" "$work/databases"/{server,archive}
+  cd "$work/databases"
+  echo "the cluster secret of the release fixtures" >server/secret
+  chmod 600 server/secret
+  compile_extension bucket.so
+
+  start_node --archive "$PWD/archive" --extension "bucket@1=$PWD/bucket.so"
+  admin user add root admin --no-password
+  admin token create root --expires never >server/root.token
+  as_root database create shop --max-size 8MiB
+  as_root database create metrics
+  as_root database create dropped
+  as_root configuration set extensions=bucket@1 --database metrics
+  as_root command "CREATE TABLE visits(page); INSERT INTO visits VALUES ('home')"
+  as_root command --database shop "CREATE TABLE orders(item); INSERT INTO orders VALUES ('lamp')"
+  as_root command --database metrics "
+    CREATE TABLE samples(value); CREATE INDEX by_bucket ON samples(bucket(value));
+    INSERT INTO samples VALUES (13), (24)"
+  as_root command --database dropped "CREATE TABLE drafts(body); INSERT INTO drafts VALUES ('first')"
+  as_root user add app read write --no-password --database shop
+  as_root token create app --expires never --database shop >server/shop.token
+  for name in default shop metrics; do
+    as_root archive snapshot --database $name
+  done
+
+  as_root user add viewer read --no-password --database metrics
+  as_root token create viewer --expires never --database metrics >server/metrics.token
+  as_root command --database shop "INSERT INTO orders VALUES ('desk')"
+  as_root command --database metrics "INSERT INTO samples VALUES (33)"
+  as_root database drop dropped --yes
+  as_root command "INSERT INTO visits VALUES ('checkout')"
+  wait_until has_archived default checkout
+  wait_until has_archived shop desk
+  wait_until has_archived metrics "(33)"
+  as_root backup backup --all
+  stop_node KILL
+  for name in server archive backup; do
+    pack "databases/$name" $name
+  done
+}
+
 is_upload_archived() {
   rm -rf ../restored
   "$graft" restore ../run-archive --files media --to ../restored && test -s ../restored/last.txt
@@ -221,5 +287,6 @@ record_archive statements
 record_server switched --replication statements --archive "$work/switched/archive"
 record_archive switched
 record_undo
+record_databases
 record_run
 record_library

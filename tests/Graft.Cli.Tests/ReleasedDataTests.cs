@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Graft.Network;
 using Graft.Server;
 using Graft.Sqlite;
+using Graft.Sqlite.Tests;
 using Graft.Storage;
 using Graft.Testing;
 using Graft.Tests;
@@ -38,6 +39,12 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.4.0/statements", false)]
     [InlineData("0.4.0/switched", true)]
     [InlineData("0.4.0/switched", false)]
+    [InlineData("0.5.0/effects", true)]
+    [InlineData("0.5.0/effects", false)]
+    [InlineData("0.5.0/statements", true)]
+    [InlineData("0.5.0/statements", false)]
+    [InlineData("0.5.0/switched", true)]
+    [InlineData("0.5.0/switched", false)]
     public async Task A_data_directory_opens_with_its_rows_and_accounts(string release, bool keepsDatabaseFiles)
     {
         await ExtractAsync(release, "server");
@@ -73,6 +80,9 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.4.0/effects")]
     [InlineData("0.4.0/statements")]
     [InlineData("0.4.0/switched")]
+    [InlineData("0.5.0/effects")]
+    [InlineData("0.5.0/statements")]
+    [InlineData("0.5.0/switched")]
     public async Task An_archive_restores_its_base_and_the_writes_after_it(string release)
     {
         string archive = await ExtractAsync(release, "archive");
@@ -94,6 +104,8 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.3.0/statements", 0)]
     [InlineData("0.4.0/effects", 1)]
     [InlineData("0.4.0/statements", 0)]
+    [InlineData("0.5.0/effects", 1)]
+    [InlineData("0.5.0/statements", 0)]
     public async Task An_archive_restores_its_accounts_and_webhooks_into_a_new_cluster(string release, int webhooks)
     {
         await ExtractAsync(release, "server");
@@ -116,6 +128,8 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.3.0/switched")]
     [InlineData("0.4.0/effects")]
     [InlineData("0.4.0/switched")]
+    [InlineData("0.5.0/effects")]
+    [InlineData("0.5.0/switched")]
     public async Task A_data_directory_keeps_its_webhook_and_vector_index(string release)
     {
         const string Nearest = "SELECT id FROM vector_top_k('places_embedding', vector32('[0.1, 0.9]'), 1)";
@@ -136,6 +150,8 @@ public sealed class ReleasedDataTests : IDisposable
     [Theory]
     [InlineData("0.4.0/effects")]
     [InlineData("0.4.0/switched")]
+    [InlineData("0.5.0/effects")]
+    [InlineData("0.5.0/switched")]
     public async Task A_data_directory_keeps_its_cluster_settings(string release)
     {
         await ExtractAsync(release, "server");
@@ -149,6 +165,8 @@ public sealed class ReleasedDataTests : IDisposable
     [Theory]
     [InlineData("0.4.0/effects")]
     [InlineData("0.4.0/statements")]
+    [InlineData("0.5.0/effects")]
+    [InlineData("0.5.0/statements")]
     public async Task A_session_survives_the_upgrade_and_is_valid_in_no_other_cluster(string release)
     {
         await ExtractAsync(release, "server");
@@ -186,6 +204,8 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.3.0/switched")]
     [InlineData("0.4.0/effects")]
     [InlineData("0.4.0/switched")]
+    [InlineData("0.5.0/effects")]
+    [InlineData("0.5.0/switched")]
     public async Task Row_changes_keep_their_positions_and_values(string release)
     {
         await ExtractAsync(release, "server");
@@ -221,6 +241,7 @@ public sealed class ReleasedDataTests : IDisposable
     [Theory]
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
+    [InlineData("0.5.0")]
     public async Task An_archive_of_graft_run_restores_its_databases_and_files(string release)
     {
         string archive = await ExtractAsync(release, "run-archive");
@@ -243,6 +264,65 @@ public sealed class ReleasedDataTests : IDisposable
         });
     }
 
+    /// <summary>Without its database files, the node restores each snapshot and replays the logs.</summary>
+    [Theory]
+    [InlineData("0.5.0/databases", true)]
+    [InlineData("0.5.0/databases", false)]
+    public async Task A_data_directory_keeps_its_named_databases(string release, bool keepsDatabaseFiles)
+    {
+        await ExtractAsync(release, "server");
+        if (!keepsDatabaseFiles)
+        {
+            Directory.Delete(PathOf("data/sqlite"), recursive: true);
+        }
+
+        await using GraftServer server = await StartAsync("data", PathOf("secret"), ManagedExtensions.First);
+
+        await AssertDatabasesAsync(server);
+        await AssertAccountsOfDatabasesAsync(server);
+    }
+
+    [Theory]
+    [InlineData("0.5.0/databases")]
+    public async Task An_archive_restores_its_named_databases_into_a_new_cluster(string release)
+    {
+        await ExtractAsync(release, "server");
+        string archive = await ExtractAsync(release, "archive");
+        await using GraftServer server = await StartAsync("new", PathOf("secret"), ManagedExtensions.First);
+
+        await new TestTerminal().ExpectAsync(0, ["restore", archive, "--all", "--yes", .. AsOperator(server)]);
+
+        await AssertDatabasesAsync(server);
+        await AssertAccountsOfDatabasesAsync(server);
+    }
+
+    [Theory]
+    [InlineData("0.5.0/databases")]
+    public async Task An_archive_restores_a_dropped_database(string release)
+    {
+        await ExtractAsync(release, "server");
+        string archive = await ExtractAsync(release, "archive");
+        await using GraftServer server = await StartAsync("new", PathOf("secret"));
+        string[] dropped = ["--database", "dropped", .. AsOperator(server)];
+
+        await new TestTerminal().ExpectAsync(0, ["restore", archive, "--yes", .. dropped]);
+
+        Assert.Equal("first", await QueryAsync("SELECT body FROM drafts", dropped));
+    }
+
+    [Theory]
+    [InlineData("0.5.0/databases")]
+    public async Task A_backup_directory_restores_its_named_databases_into_a_new_cluster(string release)
+    {
+        await ExtractAsync(release, "server");
+        string backup = await ExtractAsync(release, "backup");
+        await using GraftServer server = await StartAsync("new", PathOf("secret"), ManagedExtensions.First);
+
+        await new TestTerminal().ExpectAsync(0, ["restore", backup, "--all", "--yes", .. AsOperator(server)]);
+
+        await AssertDatabasesAsync(server);
+    }
+
     private static string FixtureOf(string release, string name) =>
         Path.Join(SourceTree.Root, "tests", "Releases", release, name);
 
@@ -257,6 +337,46 @@ public sealed class ReleasedDataTests : IDisposable
 
     private string PathOf(string name) => Path.Join(_root, name);
 
+    private string[] AsOperator(GraftServer server) => ["-c", $"{server.Address}", "--secret-file", PathOf("secret")];
+
+    // The rows, the size limit and the extension of record_databases in eng/release-fixtures.sh.
+    private async Task AssertDatabasesAsync(GraftServer server)
+    {
+        const string Indexed = "SELECT value FROM samples INDEXED BY by_bucket WHERE bucket(value) = 3";
+        string[] all = AsOperator(server);
+        string[] metrics = [.. all, "--database", "metrics"];
+        await new TestTerminal().ExpectAsync(0, ["command", "INSERT INTO samples VALUES (43)", .. metrics]);
+
+        Assert.Equal("home\ncheckout", await QueryAsync("SELECT page FROM visits", all));
+        Assert.Equal("lamp\ndesk", await QueryAsync("SELECT item FROM orders", [.. all, "--database", "shop"]));
+        Assert.Equal("13\n33\n43", await QueryAsync(Indexed, metrics));
+        Assert.Equal("ok", await QueryAsync("PRAGMA integrity_check", metrics));
+        TestTerminal list = await new TestTerminal().ExpectAsync(0, ["database", "list", "--json", .. all]);
+        Assert.Equal(
+            ["default 0", "metrics 0", $"shop {8 << 20}"],
+            JsonNode.Parse(list.Out)!["databases"]!
+                .AsArray()
+                .Select(static each => $"{each!["name"]} {(long?)each["maxBytes"] ?? 0}")
+                .Order(StringComparer.Ordinal),
+            StringComparer.Ordinal
+        );
+    }
+
+    private async Task AssertAccountsOfDatabasesAsync(GraftServer server)
+    {
+        const int Denied = (int)FailureCode.Auth;
+        string[] app = ["-c", $"{server.Address}", "--token-file", PathOf("shop.token"), "--database"];
+        string[] viewer = ["-c", $"{server.Address}", "--token-file", PathOf("metrics.token"), "--database"];
+
+        await new TestTerminal().ExpectAsync(0, ["command", "INSERT INTO orders VALUES ('mat')", .. app, "shop"]);
+        Assert.Equal(
+            "24",
+            await QueryAsync("SELECT value FROM samples WHERE bucket(value) = 4", [.. viewer, "metrics"])
+        );
+        await new TestTerminal().ExpectAsync(Denied, ["query", "SELECT * FROM samples", .. app, "metrics"]);
+        await new TestTerminal().ExpectAsync(Denied, ["query", "SELECT * FROM orders", .. viewer, "shop"]);
+    }
+
     private async Task<string> ExtractAsync(string release, string name)
     {
         Assert.SkipUnless(
@@ -270,15 +390,20 @@ public sealed class ReleasedDataTests : IDisposable
         return directory;
     }
 
-    private Task<GraftServer> StartAsync(string data, string? secretFile) =>
-        GraftServer.StartAsync(
-            new ServerOptions
-            {
-                DataDirectory = PathOf(data),
-                Listen = new NodeAddress("127.0.0.1", 0),
-                Found = true,
-                SecretFile = secretFile,
-            },
-            Token
-        );
+    private Task<GraftServer> StartAsync(string data, string? secretFile, SqliteExtension? extension = null)
+    {
+        var options = new ServerOptions
+        {
+            DataDirectory = PathOf(data),
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Found = true,
+            SecretFile = secretFile,
+        };
+        if (extension is not null)
+        {
+            options.Extensions.Add(extension);
+        }
+
+        return GraftServer.StartAsync(options, Token);
+    }
 }
