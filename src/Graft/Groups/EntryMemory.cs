@@ -14,9 +14,6 @@ internal sealed class EntryMemory(long bytesMax, Action relieve)
 
     private long _bytes;
 
-    /// <summary>The buffers for reading old entries, which don't count toward the limit.</summary>
-    internal EntryLoads Loads { get; } = new();
-
     internal long BytesMax => bytesMax;
 
     internal long Bytes => Interlocked.Read(ref _bytes);

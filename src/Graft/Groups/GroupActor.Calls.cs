@@ -38,7 +38,7 @@ internal sealed partial class GroupActor
     internal long TailBytes => _log.BytesInMemory;
 
     /// <summary>Whether commands that add data are rejected for lack of disk space. Thread-safe.</summary>
-    internal bool IsDiskFull => _log.IsDiskFull || _leadership.Deferral.IsAtCapacity;
+    internal bool IsDiskFull => _log.IsDiskFull || _deferral.IsAtCapacity;
 
     /// <inheritdoc cref="LocalLog.LacksSpace"/>
     internal bool LacksSpace => _log.LacksSpace;
@@ -117,7 +117,7 @@ internal sealed partial class GroupActor
     internal CancellationToken Reign => _leadership.LeaderChangeToken;
 
     /// <inheritdoc cref="OutageWatch.OutageError"/>
-    internal RejectedException? OutageError => _leadership.Outage.OutageError;
+    internal RejectedException? OutageError => _outage.OutageError;
 
     /// <inheritdoc cref="GroupMembers.WhyRemoved"/>
     internal RejectedException? WhyRemoved => _members.WhyRemoved;
@@ -207,7 +207,7 @@ internal sealed partial class GroupActor
     }
 
     // QueuedBytes covers writes that are queued here or were forwarded.
-    private bool HasCallers => QueuedBytes > 0 || _writes.Appended.HasCallers;
+    private bool HasCallers => QueuedBytes > 0 || _appended.HasCallers;
 
     /// <inheritdoc cref="GroupReads.ReadAsync"/>
     internal ValueTask<QueryResult> ReadAsync(
@@ -308,7 +308,7 @@ internal sealed partial class GroupActor
 
     /// <inheritdoc cref="LeadershipDeferral.WhyUnfit"/>
     internal Task<string?> WhyUnfitToLeadAsync() =>
-        _inbox.InvokeAsync<string?>((done, now) => done.SetResult(_leadership.Deferral.WhyUnfit(now)));
+        _inbox.InvokeAsync<string?>((done, now) => done.SetResult(_deferral.WhyUnfit(now)));
 
     /// <summary>Holds commands until <see cref="ReleaseCommands"/>. Call before the first write is submitted.</summary>
     internal void HoldCommands() => _writes.HoldCommands();
@@ -432,7 +432,7 @@ internal sealed partial class GroupActor
 
     /// <inheritdoc cref="GroupSpace.ReclaimForDownloadAsync"/>
     internal Task ReclaimForDownloadAsync(CancellationToken cancellation) =>
-        _writes.Space.ReclaimForDownloadAsync(cancellation);
+        _space.ReclaimForDownloadAsync(cancellation);
 
     /// <inheritdoc cref="Snapshotter.Retake"/>
     internal void SnapshotBroken(EntryId last, Exception cause) =>

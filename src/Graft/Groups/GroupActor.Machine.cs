@@ -20,7 +20,7 @@ internal sealed partial class GroupActor : IApplierHost
         {
             Halt(reason, now);
             _poison.OnThrown(reason, now);
-            _repair.Damage.OnHalted(reason, now);
+            _damage.OnHalted(reason, now);
         });
 
     void IApplierHost.ApplierFailed(Exception bug)
@@ -60,7 +60,7 @@ internal sealed partial class GroupActor : IApplierHost
                     _comparison.Forget();
                 }
 
-                _writes.Appended.DecideWithoutLog();
+                _appended.DecideWithoutLog();
                 _reads.Release();
                 _snapshots.BeginIfAwaited();
             }

@@ -9,7 +9,7 @@ internal sealed partial class GroupActor
     /// <inheritdoc cref="GroupStatus.Execution"/>
     internal ExecutionStatus? Execution => _writes.Pipeline?.Status;
 
-    internal GroupFitness Fitness => _leadership.Deferral.Fitness;
+    internal GroupFitness Fitness { get; }
 
     /// <summary>For how long the state machine has been behind the log, or busy with a single request.</summary>
     internal TimeSpan ApplyDelay => new(Math.Max(AgeOf(_view.Backlog).Ticks, AgeOf(_apply.Serving).Ticks));
@@ -21,10 +21,10 @@ internal sealed partial class GroupActor
     internal TimeSpan LogDelay => AgeOf(Fitness.LogWrite);
 
     /// <inheritdoc cref="DamageRepair.Count"/>
-    internal long Repairs => _repair.Damage.Count;
+    internal long Repairs => _damage.Count;
 
     /// <inheritdoc cref="DamageRepair.Recent"/>
-    internal string? RecentRepair => _repair.Damage.Recent;
+    internal string? RecentRepair => _damage.Recent;
 
     /// <inheritdoc cref="DiskGovernor.Usage"/>
     internal DiskUsage? DiskUsage => _services.Disk.Usage;
@@ -60,7 +60,7 @@ internal sealed partial class GroupActor
 
     /// <inheritdoc cref="GroupSpace.ReportToLeader"/>
     internal Task<SpaceReport> ReportSpaceAsync(SpaceNeed need) =>
-        _inbox.InvokeAsync<SpaceReport>((done, now) => done.SetResult(_writes.Space.ReportToLeader(need, now)));
+        _inbox.InvokeAsync<SpaceReport>((done, now) => done.SetResult(_space.ReportToLeader(need, now)));
 
     private TimeSpan AgeOf(PendingSince work) => IsStopped ? TimeSpan.Zero : work.AgeAt(_services.Clock.Now);
 
@@ -68,7 +68,7 @@ internal sealed partial class GroupActor
     {
         GroupView view = View;
         bool isAlive = raft is not null;
-        TimeSpan lag = isAlive ? _leadership.Deferral.CompareClocks(now) : TimeSpan.Zero;
+        TimeSpan lag = isAlive ? _deferral.CompareClocks(now) : TimeSpan.Zero;
         return new GroupStatus
         {
             Group = Id,
@@ -94,7 +94,7 @@ internal sealed partial class GroupActor
             },
             Pending = isAlive
                 ? new PendingStatus(
-                    _writes.Appended.Count,
+                    _appended.Count,
                     _writes.Held,
                     QueuedBytes,
                     _settings.QueuedBytesMax,

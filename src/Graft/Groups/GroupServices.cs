@@ -47,7 +47,8 @@ internal sealed record GroupServices
     /// <summary>The queue for writing snapshots. This runs application code, and any snapshot may take long.</summary>
     internal required BackgroundIoQueue SnapshotLane { get; init; }
 
-    internal EntryLoads Loads => Memory.Loads;
+    /// <summary>The buffers for reading old entries.</summary>
+    internal EntryLoads Loads { get; } = new();
 
     /// <summary>Tracks the total size of the entries that all groups have in memory.</summary>
     internal required EntryMemory Memory { get; init; }

@@ -11,7 +11,6 @@ internal sealed class Leadership(
     GroupId id,
     RaftCore core,
     LeadershipDeferral deferral,
-    OutageWatch outage,
     GroupMeters meters,
     GroupInbox inbox,
     TimeSpan electionTimeout
@@ -37,12 +36,6 @@ internal sealed class Leadership(
     private bool _hasShorterTimeouts;
     private volatile bool _isStopping;
     private volatile bool _awaitsFirstToken;
-
-    /// <summary>Checks whether this node is fit to be leader.</summary>
-    internal LeadershipDeferral Deferral { get; } = deferral;
-
-    /// <summary>Checks whether a leader can be elected at all.</summary>
-    internal OutageWatch Outage { get; } = outage;
 
     /// <summary>
     /// A token that is canceled as soon as this node stops being the leader, or another node may have become leader
@@ -184,7 +177,7 @@ internal sealed class Leadership(
         : _takeovers.Until(claimant) is var until && now < until
             ? "it keeps losing leadership after taking over; the leader accepts another takeover in "
                 + $"{(long)Math.Ceiling((until - now).TotalSeconds)} s"
-        : Deferral.HasLongWrite ? "the leader is executing a long write"
+        : deferral.HasLongWrite ? "the leader is executing a long write"
         : core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex ? "a membership change is in progress"
         : core.IsTransferring ? TransferInProgress
         : core.IsMemberHalted(claimant) || core.IsStateFarBehind(claimant) ? ClaimantUnfit
@@ -280,7 +273,7 @@ internal sealed class Leadership(
     /// <summary>Called when this node becomes leader.</summary>
     internal void Begin(Instant now)
     {
-        Deferral.BeginLeading(now);
+        deferral.BeginLeading(now);
         _awaitsFirstToken = true;
         _lastRequested = null;
         Revoke(ref _leading);

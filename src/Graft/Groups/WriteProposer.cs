@@ -30,6 +30,7 @@ internal sealed class WriteProposer
     private readonly Action<PendingWrite>? _forward;
 
     private readonly BatchWindow _window;
+    private readonly AppendedWrites _appended;
 
     // The writes received for this turn, and how many of them have been handled.
     private readonly List<PendingWrite> _arrived = [];
@@ -57,17 +58,12 @@ internal sealed class WriteProposer
         (_services, _settings, _core, _random) = (path.Services, path.Settings, path.Core, path.Random);
         (_log, _apply, _validator, _poison) = (path.Log, path.Apply, path.Validator, path.Poison);
         (_members, _deferral, _intake, _window) = (path.Members, path.Deferral, path.Intake, path.Window);
-        (Appended, _outage, _forward) = (path.Appended, outage, forward);
+        (_appended, _outage, _forward) = (path.Appended, outage, forward);
         Pipeline = path.Applier.Executing is { } machine ? new EffectsPipeline(path, machine, crashes) : null;
     }
 
     /// <summary>The write path for effects replication, or null if the state machine can't replicate effects.</summary>
     internal EffectsPipeline? Pipeline { get; }
-
-    /// <summary>The writes that have been appended to the log.</summary>
-    internal AppendedWrites Appended { get; }
-
-    internal GroupSpace Space => _validator.Space;
 
     /// <summary>The number of writes waiting for a leader.</summary>
     internal int Held => _held.Count + (_unconfirmed?.Count ?? 0);
@@ -87,7 +83,7 @@ internal sealed class WriteProposer
     /// <summary>Records that the log is committed up to the given index.</summary>
     internal void Commit(LogIndex commit, Instant now)
     {
-        Appended.Commit(commit);
+        _appended.Commit(commit);
         _window.Commit(commit, now);
     }
 
@@ -161,7 +157,7 @@ internal sealed class WriteProposer
             _held.Clear();
         }
 
-        if (_taken < _arrived.Count && Space.HoldsWrites)
+        if (_taken < _arrived.Count && _validator.Space.HoldsWrites)
         {
             _expiresAt = Instant.Earlier(_expiresAt, now + SpaceReclaimer.Interval);
             return;
@@ -271,10 +267,10 @@ internal sealed class WriteProposer
             return;
         }
 
-        if (Appended.Bytes > 0 && Appended.Bytes + bytes > _settings.QueuedBytesMax)
+        if (_appended.Bytes > 0 && _appended.Bytes + bytes > _settings.QueuedBytesMax)
         {
             RefuseProposed(
-                $"{Group} has {Appended.Bytes} bytes of commands in the log that are not applied yet. "
+                $"{Group} has {_appended.Bytes} bytes of commands in the log that are not applied yet. "
                     + $"The state machine or the other nodes cannot keep up with the writes."
             );
             _intake.ReportOverload();
@@ -325,7 +321,7 @@ internal sealed class WriteProposer
                 write.TryComplete(new WriteResult(entry.Index, default));
             }
 
-            Appended.Add(write);
+            _appended.Add(write);
             _expiresAt = Instant.Earlier(_expiresAt, write.Deadline);
         }
 
@@ -494,11 +490,11 @@ internal sealed class WriteProposer
     // A separate method to avoid allocating a closure: every turn checks for expiry, and most find nothing due.
     private void ExpireNow(Instant now)
     {
-        _expiresAt = Appended.Expire(now);
+        _expiresAt = _appended.Expire(now);
         if (Pipeline is { } pipeline)
         {
             _expiresAt = Instant.Earlier(_expiresAt, pipeline.Expire(now));
-            RefuseLate(Appended.Voided, now);
+            RefuseLate(_appended.Voided, now);
         }
 
         RefuseLate(_held, now);
@@ -565,10 +561,10 @@ internal sealed class WriteProposer
     {
         if (Pipeline is { } pipeline)
         {
-            _held.AddRange([.. Appended.TakeVoided(), .. pipeline.Deactivate()]);
+            _held.AddRange([.. _appended.TakeVoided(), .. pipeline.Deactivate()]);
         }
 
-        Appended.EndAll(appended);
+        _appended.EndAll(appended);
         RefuseHeld(other);
         foreach (PendingWrite write in _proposed)
         {
