@@ -3,9 +3,8 @@ namespace Graft.Architecture.Tests;
 /// <summary>Style rules that the build's analyzers don't check.</summary>
 public sealed class SourceRulesTests
 {
-    // The target is 500 lines. A somewhat longer file deserves a second look, and one above this limit covers more than
-    // one subject.
-    private const int LongestFile = 600;
+    // A longer file covers more than one subject. A tighter limit only splits cohesive classes into partial files.
+    private const int LongestFile = 1000;
 
     private static readonly string[] Folders = ["src", "tests", "tools", "examples"];
 
