@@ -330,7 +330,7 @@ internal static class ConfigVerb
     )
     {
         string path = run.Typed.GetValue<string?>("--config")
-            ?? run.Terminal.Variable(ConfigFiles.Variable)
+            ?? (run.Terminal.Variable(ConfigFiles.Variable) is { Length: > 0 } named ? named : null)
             ?? ConfigFiles.OfUser(run.Terminal)
             ?? throw Failure.Usage("can't locate the configuration file because HOME isn't set", "add --config FILE");
         string changed = change(File.Exists(path) ? await File.ReadAllTextAsync(path, CancellationToken.None) : "");
