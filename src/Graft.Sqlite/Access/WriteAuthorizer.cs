@@ -171,6 +171,10 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     /// <summary>Whether an FTS3 or FTS4 index with this name exists.</summary>
     internal bool CanAutoMerge(string table) => _mergingTables.Contains(table);
 
+    /// <summary>Whether the table is the <c>_config</c> shadow table in which FTS5 stores its options.</summary>
+    internal bool IsConfigShadowTable(ReadOnlySpan<byte> table) =>
+        table.EndsWith("_config"u8) && _fullTextTables.Contains(NameText.Of(table[..^"_config".Length]));
+
     /// <summary>Whether the table is the <c>_stat</c> shadow table in which FTS4 stores its options.</summary>
     internal bool IsStatShadowTable(ReadOnlySpan<byte> table) =>
         table.EndsWith("_stat"u8)

@@ -13,6 +13,16 @@ internal sealed class IndexSettings
     /// </summary>
     internal bool AreStale { get; set; } = true;
 
+    /// <summary>
+    /// Whether an index may have changed an option. After a rollback, the index keeps such a value as <c>rank</c>
+    /// unless the database has another one (sqlite3Fts5ConfigLoad in fts5_config.c). Only a new connection or a reload
+    /// of the schema restores the default.
+    /// </summary>
+    /// <remarks>
+    /// Set when the index compiles its statement for that change, which it does once per loaded schema.
+    /// </remarks>
+    internal bool MayHaveChanged { get; set; }
+
     /// <summary>Runs a search on each index, which forces the index to reload the version.</summary>
     /// <param name="connection">The writer connection.</param>
     /// <param name="tables">The FTS5 indexes.</param>

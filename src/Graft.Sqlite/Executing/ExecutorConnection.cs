@@ -65,6 +65,12 @@ internal sealed class ExecutorConnection : IDisposable
     /// <summary>The transaction, which holds one command at a time.</summary>
     internal BatchTransaction Batch { get; }
 
+    /// <summary>
+    /// Whether a client has left state that the database doesn't contain. No later command may see that state, because
+    /// a second execution of the command wouldn't.
+    /// </summary>
+    internal bool HasClientState => Session.Temporary.IsUsed || Session.Hooks.Settings.MayHaveChanged;
+
     /// <summary>Installs the hooks that capture row changes, if those are on. Call before the first command.</summary>
     internal void CaptureChanges(PageScratch scratch)
     {

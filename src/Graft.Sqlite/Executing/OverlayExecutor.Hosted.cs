@@ -147,7 +147,7 @@ internal sealed partial class OverlayExecutor
     private bool TryUndo(HostedTransaction transaction)
     {
         (WriterSession session, BatchTransaction batch) = (_connection!.Session, _connection.Batch);
-        if (session.Connection.IsAutocommit || session.Temporary.IsUsed || _pages.Overlay.IsModified)
+        if (session.Connection.IsAutocommit || _connection.HasClientState || _pages.Overlay.IsModified)
         {
             return false;
         }

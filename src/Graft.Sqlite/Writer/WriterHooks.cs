@@ -351,6 +351,9 @@ internal sealed unsafe partial class WriterHooks : IDisposable
                 observer.Compiled((AuthorizerAction)action, SqliteLibrary.Span(first), SqliteLibrary.Span(second));
             }
 
+            hooks.Settings.MayHaveChanged |=
+                action == (int)AuthorizerAction.Insert
+                && hooks.Authorizer.IsConfigShadowTable(SqliteLibrary.Span(first));
             return (int)
                 hooks.Authorizer.Authorize(
                     (AuthorizerAction)action,
