@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Graft.Sqlite;
+using Graft.Swarm;
 using Graft.Testing;
 using Graft.TestServer;
 
@@ -18,10 +19,16 @@ public sealed class ConnectionDifferentialTests
     [InlineData(ReplicationMode.Statements, true)]
     public async Task Scripts_have_the_same_outcomes_as_in_SQLite(ReplicationMode mode, bool isLibsql)
     {
+        var audit = new ReexecutionAudit();
         await using GraftTestServer server = await GraftTestServer.StartAsync(
             new GraftTestServerOptions
             {
-                Configure = options => (options.Replication, options.DefaultTimeout) = (mode, HangLimit.Duration),
+                Configure = options =>
+                    (options.Replication, options.DefaultTimeout, options.SqlObserver) = (
+                        mode,
+                        HangLimit.Duration,
+                        audit
+                    ),
             },
             Token
         );
@@ -36,6 +43,7 @@ public sealed class ConnectionDifferentialTests
         if (mode == ReplicationMode.Effects)
         {
             await CompareAsync(ConnectionScript.WithLargeTemporary(isInTransaction: isLibsql), isWhole: true);
+            Assert.InRange(audit.Entries, 10, int.MaxValue);
         }
 
         async Task CompareAsync(ConnectionScript script, bool isWhole)
@@ -60,6 +68,7 @@ public sealed class ConnectionDifferentialTests
 
             string contents = await SendAsync(other, ConnectionScript.ContentsQuery);
             Assert.True(script.Contents == contents, $"{script.Text}SQLite: {script.Contents}\nGraft: {contents}");
+            Assert.True(audit.Miss is null, script.Text + audit.Miss);
         }
     }
 

@@ -14,7 +14,7 @@ internal sealed class DataWorld
     private readonly Dictionary<string, SqliteStateMachine> _machines = [];
     private readonly List<ClusterSource> _sources = [];
 
-    private DataWorld(MemoryCluster nodes)
+    private DataWorld(MemoryCluster nodes, IWriterObserver? observer)
     {
         Nodes = nodes;
         nodes.FlushTime = node =>
@@ -31,6 +31,7 @@ internal sealed class DataWorld
                     Inline = true,
                     CountsStatements = true,
                     Time = nodes.World.Time,
+                    Observer = name == "c" ? observer : null,
                 }
             );
     }
@@ -43,11 +44,15 @@ internal sealed class DataWorld
     /// <summary>The number of log writes on the first leader.</summary>
     internal int LeaderFlushes { get; private set; }
 
-    internal static void Play(Func<DataWorld, Task> story, ulong seed = 1) =>
+    /// <summary>Runs a scenario on three nodes.</summary>
+    /// <param name="story">The scenario.</param>
+    /// <param name="seed">The simulation's seed.</param>
+    /// <param name="observer">The observer of one follower's database.</param>
+    internal static void Play(Func<DataWorld, Task> story, ulong seed = 1, IWriterObserver? observer = null) =>
         MemoryCluster.Play(
             async nodes =>
             {
-                var world = new DataWorld(nodes);
+                var world = new DataWorld(nodes, observer);
                 await nodes.StartThreeAsync();
                 await world.DatabaseAt("a").AgreeAsync(cancellation: CancellationToken.None);
                 await story(world);

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Swarm;
 using Microsoft.Data.Sqlite;
 using SQLitePCL;
 
@@ -23,6 +24,7 @@ public sealed class InterleavedDifferentialTests : IDisposable
     ];
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("graft-");
+    private readonly ReexecutionAudit _audit = new();
 
     private static CancellationToken None => CancellationToken.None;
 
@@ -33,26 +35,32 @@ public sealed class InterleavedDifferentialTests : IDisposable
     [InlineData(2, true)]
     [InlineData(3, false)]
     public void Statements_have_the_same_outcomes_as_in_SQLite(ulong seed, bool reachesLeader) =>
-        DataWorld.Play(async world =>
-        {
-            world.FlushTime = TimeSpan.FromMilliseconds(2);
-            if (!reachesLeader)
+        DataWorld.Play(
+            async world =>
             {
-                world.Silence("a");
-            }
+                world.FlushTime = TimeSpan.FromMilliseconds(2);
+                if (!reachesLeader)
+                {
+                    world.Silence("a");
+                }
 
-            GraftDataSource source = world.Connect();
-            string path = Path.Combine(_directory.FullName, "oracle.db");
-            await using Pair first = new(await source.OpenConnectionAsync(None), path),
-                second = new(await source.OpenConnectionAsync(None), path),
-                third = new(await source.OpenConnectionAsync(None), path);
-            foreach (string sql in Schema)
-            {
-                Assert.Equal(first.Expect(sql), await first.SendAsync(sql));
-            }
+                GraftDataSource source = world.Connect();
+                string path = Path.Combine(_directory.FullName, "oracle.db");
+                await using Pair first = new(await source.OpenConnectionAsync(None), path),
+                    second = new(await source.OpenConnectionAsync(None), path),
+                    third = new(await source.OpenConnectionAsync(None), path);
+                foreach (string sql in Schema)
+                {
+                    Assert.Equal(first.Expect(sql), await first.SendAsync(sql));
+                }
 
-            Assert.InRange(await InterleaveAsync(world, [first, second, third], new SeededRandom(seed)), 10, 400);
-        });
+                Assert.InRange(await InterleaveAsync(world, [first, second, third], new SeededRandom(seed)), 10, 400);
+                await world.DelayAsync(1000);
+                Assert.Null(_audit.Miss);
+                Assert.InRange(_audit.Entries, 10, int.MaxValue);
+            },
+            observer: _audit
+        );
 
     // Returns the number of statements that had to wait. Only one waits at a time, because SQLite has no queue.
     private static async Task<int> InterleaveAsync(DataWorld world, Pair[] pairs, SeededRandom random)

@@ -458,14 +458,18 @@ public sealed class ClusterTests
         );
 
     /// <summary>Runs a scenario on simulated nodes with databases.</summary>
-    internal static void Play(Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story, ulong trailing = 10_000) =>
-        Play((world, at, _) => story(world, at), trailing);
+    internal static void Play(
+        Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story,
+        ulong trailing = 10_000,
+        IWriterObserver? observer = null
+    ) => Play((world, at, _) => story(world, at), trailing, observer: observer);
 
     private static void Play(
         Func<MemoryCluster, Func<string, SqliteDatabase>, string, Task> story,
         ulong trailing = 10_000,
         SqlRules? rules = null,
-        Func<string, SqlTimeZone>? zoneOf = null
+        Func<string, SqlTimeZone>? zoneOf = null,
+        IWriterObserver? observer = null
     )
     {
         string root = TestDatabase.NewRoot();
@@ -486,6 +490,7 @@ public sealed class ClusterTests
                             Rules = rules ?? RuleSets.Newest,
                             Replication = replication,
                             TimeZone = zoneOf?.Invoke(name),
+                            Observer = observer,
                         }
                     );
                 await story(world, name => new SqliteDatabase(world.Nodes[name].Group(), machines[name]), root);

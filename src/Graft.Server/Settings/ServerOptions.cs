@@ -327,6 +327,9 @@ public sealed class ServerOptions
     /// <summary>The operator's budget, which the host may have reduced to <see cref="MemoryBytes"/>.</summary>
     internal long? RequestedMemoryBytes { get; set; }
 
+    /// <summary>For tests: the observer of the databases, which then execute each entry again.</summary>
+    internal IWriterObserver? SqlObserver { get; set; }
+
     /// <summary>SQLite's share of <see cref="MemoryBytes"/>; null if there is no budget.</summary>
     internal SqliteMemory? SqliteMemory =>
         MemoryBytes is not { } bytes ? null
@@ -389,6 +392,7 @@ public sealed class ServerOptions
             TimeZone = TimeZone,
             Replication = Replication,
             Memory = SqliteMemory,
+            Observer = SqlObserver,
         };
         return _foreignKeys is { } foreignKeys ? options with { ForeignKeys = foreignKeys } : options;
     }

@@ -10,9 +10,30 @@ internal sealed class EffectsHistory
 
     // By a command's position.
     private readonly Dictionary<int, ExecutedCommand> _executed = [];
+    private readonly Dictionary<int, LoggedEffects> _logged = [];
 
     /// <summary>Records an execution that a replica has applied.</summary>
     internal void Record(ExecutedCommand executed) => _executed.TryAdd(executed.Position, executed);
+
+    /// <summary>Records the entries of the execution at a position. Copies the final entry's buffers.</summary>
+    internal void Record(int position, in AppliedEffects final, IEnumerable<byte[]> parts)
+    {
+        if (!_logged.ContainsKey(position))
+        {
+            _logged[position] = new LoggedEffects(
+                final with
+                {
+                    Effects = final.Effects.ToArray(),
+                    Result = final.Result.ToArray(),
+                    Command = final.Command.ToArray(),
+                },
+                [.. parts]
+            );
+        }
+    }
+
+    /// <summary>Returns the entries at a position, or null if that command was replicated as a statement.</summary>
+    internal LoggedEffects? LoggedAt(int position) => _logged.GetValueOrDefault(position);
 
     /// <summary>Returns the execution at a position, or null if that command was replicated as a statement.</summary>
     internal ExecutedCommand? ExecutedAt(int position) => _executed.GetValueOrDefault(position);
@@ -35,6 +56,7 @@ internal sealed class EffectsHistory
     internal void Forget(int length)
     {
         RemoveFrom(_executed, length);
+        RemoveFrom(_logged, length);
         RemoveFrom(_checksums, length + 1);
         RemoveFrom(_contents, length + 1);
         RemoveFrom(_pages, length + 1);

@@ -272,7 +272,8 @@ internal sealed class Subject(
 
     /// <summary>
     /// The part of <see cref="ValidateAsync"/> that also holds after a recovery. The fresh machine has no executor, so
-    /// it also checks that both replication modes give the same results.
+    /// it also checks that both replication modes give the same results. A second fresh machine checks that each
+    /// command reproduces its logged effects.
     /// </summary>
     internal async Task ReplayAsync(CommandHistory history, TimeProvider time)
     {
@@ -303,6 +304,7 @@ internal sealed class Subject(
                     );
                 }
 
+                answer = Pages?.ReferenceResult(answer) ?? answer;
                 Compare(history, $"command {length} returned", batch.AnswerAt(0), answer, done);
             }
 
@@ -336,6 +338,45 @@ internal sealed class Subject(
                 "a recovered state matches the state before or after the next command: "
                     + $"{node} has digest {digest:x} after {length} commands"
             );
+        }
+
+        if (Pages is not null)
+        {
+            await ReexecuteAsync(history, time);
+        }
+    }
+
+    // Applies the log to a fresh replica that also executes each command, on a disk without faults.
+    private async Task ReexecuteAsync(CommandHistory history, TimeProvider time)
+    {
+        (IExecutingStateMachine replica, Func<string?> findMiss) = Pages!.OpenAudited(new(new MemoryDisk(), time));
+        await using var end = new MachineEnd(replica);
+        await replica.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
+        for (int position = 0; position < _applied.Count; position++)
+        {
+            (ReadOnlyMemory<byte> done, AppliedAt at, ReadOnlyMemory<byte> answer) = _applied[position];
+            if (Effects.LoggedAt(position) is { } logged)
+            {
+                for (int i = 0; i < logged.Parts.Count; i++)
+                {
+                    await replica.StagePartAsync(i, logged.Parts[i]);
+                }
+
+                await replica.ApplyEffectsAsync(logged.Final);
+            }
+            else
+            {
+                var batch = new CommandBatch();
+                batch.Add(done, at);
+                await replica.ApplyAsync(batch);
+            }
+
+            await replica.CommitAsync(new StateCommit(new EntryId(new Term(1), at.Index), [], ReplacesRows: false));
+            if (findMiss() is { } miss)
+            {
+                history.Require(false, $"{miss} (request: '{ShowAsked(done)}', result: '{ShowAnswer(answer)}')");
+                return;
+            }
         }
     }
 

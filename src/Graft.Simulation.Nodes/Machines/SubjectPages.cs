@@ -14,6 +14,15 @@ internal sealed record SubjectPages(
     string Description
 )
 {
+    /// <summary>
+    /// Creates a replica that executes each command again before it applies the command's effects. The function that
+    /// comes with the replica describes the first difference between the two executions, or returns null.
+    /// </summary>
+    internal required Func<SimulatedMachineContext, (IExecutingStateMachine, Func<string?>)> OpenAudited { get; init; }
+
+    /// <summary>Removes the part of a result that a machine without an executor doesn't return.</summary>
+    internal required Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ReferenceResult { get; init; }
+
     /// <summary>Returns whether the result of a transaction's commit is a conflict.</summary>
     internal Func<ReadOnlyMemory<byte>, bool> IsConflict { get; init; } = static _ => false;
 

@@ -26,6 +26,7 @@ internal sealed class TestedExecutingMachine(
     private const int PinnedCommands = 20;
 
     private readonly IExecutingStateMachine _machine = machine;
+    private readonly List<byte[]> _parts = [];
     private TestedExecutor? _executor;
     private (IPinnedPages Pages, int Length)? _pinned;
     private bool _isOpen;
@@ -103,6 +104,8 @@ internal sealed class TestedExecutingMachine(
     {
         await List.PauseAsync();
         await _machine.StagePartAsync(number, part);
+        _parts.RemoveRange(number, _parts.Count - number);
+        _parts.Add(part.ToArray());
         IsStaging = true;
     }
 
@@ -133,13 +136,13 @@ internal sealed class TestedExecutingMachine(
         Oracle.OnApplied(effects.Id);
         List.Append(executed.Name, effects.At);
         Subject.RecordExecuted(History, Node, executed, effects.At);
-        bool mustCommit = await _machine.ApplyEffectsAsync(
-            effects with
-            {
-                Result = Subject.Part(effects.Result).Answer,
-                Command = Subject.CommandIn(effects.Command),
-            }
-        );
+        AppliedEffects own = effects with
+        {
+            Result = Subject.Part(effects.Result).Answer,
+            Command = Subject.CommandIn(effects.Command),
+        };
+        Subject.Effects.Record(executed.Position, own, IsStaging ? _parts : []);
+        bool mustCommit = await _machine.ApplyEffectsAsync(own);
         Report(IsStaging ? ExecutionEvent.PartsApplied : ExecutionEvent.EffectsApplied);
         IsStaging = false;
         return mustCommit;

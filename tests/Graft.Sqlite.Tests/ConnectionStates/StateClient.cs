@@ -13,10 +13,16 @@ internal sealed class StateClient(SqliteDatabase database)
     /// <summary>Whether transactions use the protocol of remote clients.</summary>
     internal bool IsRemote { get; set; }
 
+    /// <summary>Whether transactions take the write lock, and so run on the leader's executor.</summary>
+    internal bool TakesWriteLock { get; set; }
+
+    /// <summary>The account whose permissions apply to transactions; null for full access.</summary>
+    internal string? User { get; set; }
+
     internal bool InTransaction => _transaction is not null;
 
     /// <summary>Runs a scenario on one node.</summary>
-    internal static void Play(string schema, Func<StateClient, Task> scenario) =>
+    internal static void Play(string schema, Func<StateClient, Task> scenario, IWriterObserver? observer = null) =>
         ClusterTests.Play(
             async (world, at) =>
             {
@@ -24,7 +30,8 @@ internal sealed class StateClient(SqliteDatabase database)
                 await world.StartAsync("a");
                 await new StateClient(at("a")).SucceedAsync(schema);
                 await scenario(new StateClient(at("a")));
-            }
+            },
+            observer: observer
         );
 
     /// <summary>Raises the limits of a simulated node, so that it accepts the parts of a large command.</summary>
@@ -77,14 +84,16 @@ internal sealed class StateClient(SqliteDatabase database)
         {
             case "BEGIN":
                 _isFirstCall = true;
+                var options = new SqlTransactionOptions { TakesWriteLock = TakesWriteLock, User = User };
                 _transaction = await (
                     IsRemote
                         ? SqlTransaction.BeginAsync(
                             (query, level, token) => Database.Group.QueryAsync(query, level, default, token),
                             (command, token) => Database.Group.WriteAsync(command, default, token),
-                            cancellation: CancellationToken.None
+                            options,
+                            CancellationToken.None
                         )
-                        : Database.BeginAsync(cancellation: CancellationToken.None)
+                        : Database.BeginAsync(options, cancellation: CancellationToken.None)
                 );
                 return null;
             case "COMMIT":

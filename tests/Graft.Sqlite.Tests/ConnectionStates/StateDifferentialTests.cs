@@ -1,3 +1,4 @@
+using Graft.Swarm;
 using Graft.Testing;
 
 namespace Graft.Sqlite.Tests;
@@ -74,55 +75,62 @@ public sealed class StateDifferentialTests
         "SELECT type, name, tbl_name, sql FROM sqlite_temp_master WHERE name <> 'sqlite_sequence' ORDER BY 2",
     ];
 
+    private readonly ReexecutionAudit _audit = new();
+
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestTier.Size(4, 40))];
 
     [Theory]
     [Trait("Tier", "All")]
     [MemberData(nameof(Seeds))]
-    public void Results_errors_and_contents_match(int seed) => StateClient.Play(Schema, async client =>
-        {
-            var random = new Random(seed);
-            using var plain = SqliteConnection.Open(
-                SqliteLibrary.Load(null),
-                ":memory:",
-                OpenFlags.ReadWrite,
-                vfs: null
-            );
-            plain.Execute($"PRAGMA foreign_keys=ON; {Schema}");
-            client.IsRemote = seed % 2 == 0;
-            var other = new StateClient(client.Database);
-            var script = new List<string>();
-
-            for (int step = 0; step < 120; step++)
+    public void Results_errors_and_contents_match(int seed) =>
+        StateClient.Play(
+            Schema,
+            async client =>
             {
-                await CompareAsync(Draw(random, step, client.InTransaction));
-                await CompareAsync(Counters);
-                Assert.Equal(
-                    "0|0|0|0|0",
-                    await other.RunAsync(
-                        $"{Counters}, (SELECT count(*) FROM sqlite_temp_master), * FROM pragma_recursive_triggers"
-                    )
+                var random = new Random(seed);
+                using var plain = SqliteConnection.Open(
+                    SqliteLibrary.Load(null),
+                    ":memory:",
+                    OpenFlags.ReadWrite,
+                    vfs: null
                 );
-            }
+                plain.Execute($"PRAGMA foreign_keys=ON; {Schema}");
+                (client.IsRemote, client.TakesWriteLock) = (seed % 2 == 0, seed % 4 >= 2);
+                var other = new StateClient(client.Database);
+                var script = new List<string>();
 
-            foreach (string table in Tables.Concat(["log", "main.hidden"]))
-            {
-                await CompareAsync($"SELECT * FROM {table}");
-            }
-
-            async Task CompareAsync(string sql)
-            {
-                script.Add(sql);
-                (string expected, string actual) = (Run(plain, sql), await client.RunAsync(sql));
-                if (expected != actual || plain.IsAutocommit == client.InTransaction)
+                for (int step = 0; step < 120; step++)
                 {
-                    Assert.Fail(
-                        $"{string.Join(";\n", script.Where(static each => each != Counters))}\n"
-                            + $"SQLite: {expected}\nGraft: {actual}"
+                    await CompareAsync(Draw(random, step, client.InTransaction));
+                    await CompareAsync(Counters);
+                    Assert.Equal(
+                        "0|0|0|0|0",
+                        await other.RunAsync(
+                            $"{Counters}, (SELECT count(*) FROM sqlite_temp_master), * FROM pragma_recursive_triggers"
+                        )
                     );
                 }
-            }
-        });
+
+                foreach (string table in Tables.Concat(["log", "main.hidden"]))
+                {
+                    await CompareAsync($"SELECT * FROM {table}");
+                }
+
+                async Task CompareAsync(string sql)
+                {
+                    script.Add(sql);
+                    (string expected, string actual) = (Run(plain, sql), await client.RunAsync(sql));
+                    if (expected != actual || plain.IsAutocommit == client.InTransaction || _audit.Miss is not null)
+                    {
+                        Assert.Fail(
+                            $"{string.Join(";\n", script.Where(static each => each != Counters))}\n"
+                                + $"SQLite: {expected}\nGraft: {actual}\n{_audit.Miss}"
+                        );
+                    }
+                }
+            },
+            _audit
+        );
 
     private static string Draw(Random random, int step, bool inTransaction)
     {

@@ -1,17 +1,21 @@
 using Graft.Consensus;
+using Graft.Simulation.Nodes;
 
 namespace Graft.Swarm;
 
 /// <summary>
 /// Three nodes that replicate effects. The first node is the leader, and the others apply its effects in batches. After
-/// the third node has crashed or installed a snapshot, it becomes the leader.
+/// the third node has crashed or installed a snapshot, it becomes the leader. A fourth database executes each
+/// logged command again, as an undo does.
 /// </summary>
 internal sealed class EffectsCluster : IInputCluster
 {
     // Small, so that many effects have parts.
     private const int PartBytesMax = 16 << 10;
 
-    private readonly List<InputEffects> _batch = [];
+    private readonly List<LoggedEffects> _batch = [];
+    private readonly ReexecutionAudit _audit = new();
+    private readonly InputMachine _audited;
     private InputMachine _second;
     private InputMachine _third;
     private ICommandExecutor? _executor;
@@ -20,6 +24,7 @@ internal sealed class EffectsCluster : IInputCluster
     internal EffectsCluster(StoppedClock clock)
     {
         (First, _second, _third) = (Create(clock), Create(clock), Create(clock));
+        _audited = new InputMachine(clock, observer: _audit);
         Write(SqliteSubject.Switch(onlyIfNew: true), 0);
         CatchUp(new InputStep(default, []));
     }
@@ -34,6 +39,7 @@ internal sealed class EffectsCluster : IInputCluster
         First.Dispose();
         _second.Dispose();
         _third.Dispose();
+        _audited.Dispose();
     }
 
     public ReadOnlyMemory<byte> Write(ReadOnlyMemory<byte> command, ulong number)
@@ -58,10 +64,14 @@ internal sealed class EffectsCluster : IInputCluster
         }
 
         ReadOnlyMemory<byte> logged = execution.OmitsCommand ? default : command;
-        _batch.Add(new InputEffects(new AppliedEffects(_last, at, execution.Effects, execution.Result, logged), parts));
+        _batch.Add(
+            new LoggedEffects(new AppliedEffects(_last, at, execution.Effects, execution.Result, logged), parts)
+        );
         First.ApplyEffects([_batch[^1]]);
         First.Commit(number);
-        return execution.Result;
+        _audited.ApplyEffects([_batch[^1]]);
+        _audited.Commit(number);
+        return _audit.Miss is { } miss ? throw new InputFault(miss) : execution.Result;
     }
 
     public void CatchUp(InputStep step)

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Graft.Consensus;
+using Graft.Simulation.Nodes;
 using Graft.Sqlite;
 using Graft.Storage;
 
@@ -14,7 +15,7 @@ internal sealed class InputMachine : IDisposable
     private readonly StoppedClock _clock;
     private SqliteStateMachine _machine;
 
-    internal InputMachine(StoppedClock clock, long? journalBytesMax = null)
+    internal InputMachine(StoppedClock clock, long? journalBytesMax = null, IWriterObserver? observer = null)
     {
         _clock = clock;
         _options = new SqliteOptions
@@ -23,6 +24,7 @@ internal sealed class InputMachine : IDisposable
             Disk = new MemoryDisk(),
             Time = clock,
             Inline = true,
+            Observer = observer,
             DigestBytesPerSecond = long.MaxValue,
         };
         _options = _options with { WalBytesMax = journalBytesMax ?? _options.WalBytesMax };
@@ -54,7 +56,7 @@ internal sealed class InputMachine : IDisposable
         Finished.Call(Executing.OpenExecutorAsync(_machine.LastExecution, partBytesMax));
 
     /// <summary>Applies the executions that the committed state lacks, and commits only where a node must.</summary>
-    internal void ApplyEffects(IReadOnlyList<InputEffects> batch)
+    internal void ApplyEffects(IReadOnlyList<LoggedEffects> batch)
     {
         ExecutionId committed = _machine.LastExecution;
         ulong? uncommitted = null;

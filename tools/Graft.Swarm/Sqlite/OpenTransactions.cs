@@ -16,6 +16,13 @@ internal sealed class OpenTransactions
     private const int ChangeEach = 120;
     private const int ChangedFor = 8;
 
+    // The results must equal those of statement replication, which ignores the state, so no statement depends on it.
+    private static readonly ConnectionState Connection = new()
+    {
+        TotalChanges = 7,
+        Future = ConnectionFuture.Continues,
+    };
+
     private readonly List<ObservedTransaction> _transactions = [];
     private readonly Queue<ReadOnlyMemory<byte>> _change = new();
 
@@ -91,7 +98,11 @@ internal sealed class OpenTransactions
     internal async Task RunAsync(MultiStepClient client)
     {
         SeededRandom random = client.Random;
-        var observed = new ObservedTransaction { Locks = UsesLock && random.Chance(700) };
+        var observed = new ObservedTransaction
+        {
+            Locks = UsesLock && random.Chance(700),
+            Connection = UsesLock && _transactions.Count % 3 != 0 ? Connection : null,
+        };
         var options = new SqlTransactionOptions
         {
             TakesWriteLock = observed.Locks && random.Chance(700),
@@ -233,7 +244,10 @@ internal sealed class OpenTransactions
                 steps[i] = DrawStep(random, parent, isOpen: true);
             }
 
-            var request = new SqlRequest([.. steps.Select(static step => step.Statement)]);
+            var request = new SqlRequest([.. steps.Select(static step => step.Statement)])
+            {
+                Connection = observed.Connection,
+            };
             SqlAnswer answer =
                 left % 2 == 0
                     ? await OnlyPieceAsync(await transaction.StreamAsync(request))
@@ -293,6 +307,9 @@ internal sealed class OpenTransactions
         internal int Began { get; set; }
 
         internal bool Locks { get; init; }
+
+        /// <summary>The state that each call carries, if any.</summary>
+        internal ConnectionState? Connection { get; init; }
 
         /// <summary>Each statement with its result.</summary>
         internal List<(ModelStep Step, SqlResult Answer)> Steps { get; } = [];

@@ -87,7 +87,9 @@ internal static class SqliteSubject
             ShowAnswer = ShowAnswer,
         };
 
-    internal static SqliteStateMachine Open(SimulatedMachineContext place) =>
+    internal static SqliteStateMachine Open(SimulatedMachineContext place) => Open(place, observer: null);
+
+    private static SqliteStateMachine Open(SimulatedMachineContext place, IWriterObserver? observer) =>
         new(
             new SqliteOptions
             {
@@ -95,6 +97,7 @@ internal static class SqliteSubject
                 Disk = place.Disk,
                 Time = place.Time,
                 Inline = true,
+                Observer = observer,
 
                 // Small, so that the WAL is checkpointed often.
                 WalBytesMax = 200_000,
@@ -120,6 +123,15 @@ internal static class SqliteSubject
         )
         {
             IsSwitch = SqlExecutors.IsSwitch,
+            OpenAudited = static place =>
+            {
+                var audit = new ReexecutionAudit();
+                return (Open(place, audit), () => audit.Miss);
+            },
+
+            // Only effects replication returns a connection's state, which is the last part of a result.
+            ReferenceResult = static result =>
+                SqlAnswerCodec.Decode(result).Connection is { } state ? result[..^(1 + state.Size)] : result,
 
             // The age limit has the same code, but a jump of the wall clock exceeds it without any concurrent write.
             IsConflict = static answer =>
