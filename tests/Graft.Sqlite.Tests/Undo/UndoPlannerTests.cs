@@ -7,6 +7,8 @@ public sealed class UndoPlannerTests
         "CREATE TABLE orders(id INTEGER PRIMARY KEY, buyer TEXT UNIQUE COLLATE NOCASE, total REAL);"
         + "INSERT INTO orders VALUES (1, 'ada', 1.5), (2, 'bob', NULL), (3, 'cy', 3);";
 
+    public static TheoryData<int> Sets => [.. RuleSets.All.Select(static rules => rules.Number)];
+
     [Fact]
     public void Deleted_rows_are_restored_alongside_later_rows()
     {
@@ -235,10 +237,7 @@ public sealed class UndoPlannerTests
 
     [Theory]
     [Trait("Tier", "All")]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
+    [MemberData(nameof(Sets))]
     public async Task Every_rule_set_accepts_the_script(int rules)
     {
         const string Schema =
