@@ -19,6 +19,10 @@ step bugs-rollout 'Automated restarts and replacements' \
 step bugs-slow 'Slow and hanging disks' ./swarm --kill-table --layer slow --budget-seeds 50 --budget 300
 step bugs-named 'Creating and dropping databases' ./swarm --kill-table --layer named --budget-seeds 50 --budget 120
 step generated-sql 'Deterministic SQL, with one script per seed' ./swarm --layer input --effects --minutes 15
+step generated-sql-statements 'Deterministic SQL, with statement replication' \
+  ./swarm --layer input --statements --minutes 15
+step sql-statements 'SQL under simulated faults, with statement replication' \
+  ./swarm --layer sqlite --statements --minutes 15
 
 step chaos-start 'Exactly-once writes under real faults' ./chaos --layer start --minutes 15 --seed 2
 step chaos-run 'An unmodified application under real faults' ./chaos --layer run --minutes 15 --seed 2

@@ -74,6 +74,44 @@ public sealed class SwarmTests
         static Arguments? Parse(string part) => Arguments.Parse(["--kill-table", "--part", part], out _);
     }
 
+    [Theory]
+    [InlineData("node", 15)]
+    [InlineData("sqlite", 45)]
+    [InlineData("input", 45)]
+    [InlineData("sqlite --effects", 60)]
+    [InlineData("sqlite --statements", 0)]
+    [InlineData("input --statements", 0)]
+    public void Most_seeds_use_the_default_mode_of_their_layer_unless_a_mode_is_forced(string layer, int withEffects)
+    {
+        Arguments arguments = Arguments.Parse(["--seeds", "60", "--layer", .. layer.Split(' ')], out _)!;
+
+        Assert.Equal(withEffects, Enumerable.Range(1, 60).Count(seed => arguments.UsesEffects((ulong)seed)));
+    }
+
+    [Theory]
+    [InlineData("node --statements")]
+    [InlineData("sqlite --statements --effects")]
+    [InlineData("sqlite --write-lock --statements")]
+    public void Statement_replication_can_be_forced_only_where_nothing_contradicts_it(string layer)
+    {
+        Assert.Null(Arguments.Parse(["--seeds", "1", "--layer", .. layer.Split(' ')], out string? problem));
+
+        Assert.StartsWith("--statements ", problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_fifth_of_the_usual_SQL_seeds_take_the_write_lock()
+    {
+        int count = Enumerable
+            .Range(1, 60)
+            .Select(static seed => (ulong)seed)
+            .Count(static seed =>
+                Arguments.IsEffectsSqlSeed(seed) && NodeLayer.RunsTransactions(seed, usesEffects: true)
+            );
+
+        Assert.InRange(count, 12, 60);
+    }
+
     [Fact]
     public void A_build_property_that_is_not_the_first_argument_is_rejected()
     {

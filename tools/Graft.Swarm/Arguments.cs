@@ -8,7 +8,7 @@ internal sealed class Arguments
     internal const string Usage = """
         usage: ./swarm [-p:PlantedBug=NAME] --layer LAYER --seeds N [--from S]
                        [--seconds SIM] [--jobs J] [--budget SECONDS | --minutes M] [--stop-at-first] [--trace] [--json]
-                       [--rot] [--effects] [--write-lock]
+                       [--rot] [--effects | --statements | --write-lock]
                ./swarm --layer node --shrink --from S [--seconds SIM] [--budget SECONDS]
                ./swarm --kill-table [--layer LAYER] [--budget-seeds K]
                        [--budget SECONDS] [--only NAME,...] [--part I/N]
@@ -30,8 +30,9 @@ internal sealed class Arguments
           --seconds SIM      simulated seconds of faults per seed, before recovery (default: 30; core, node, sqlite
                              and program layers)
           --rot              corrupt stored data in some seeds (log layer)
-          --effects          use effects replication in every seed, instead of every fourth (node, sqlite and
-                             input layers)
+          --effects          use effects replication in every seed, instead of one in four (node layer) or three in
+                             four (sqlite and input layers)
+          --statements       use statement replication in every seed (sqlite and input layers)
           --write-lock       like --effects, and run transactions with the write lock in every seed (sqlite layer)
           --jobs J           number of threads, each running one seed at a time (default: the number of CPUs)
           --budget SECONDS   start no new seeds after this many seconds
@@ -48,7 +49,9 @@ internal sealed class Arguments
         """;
 
     private const string LayerNames = "core, log, node, sqlite, program, files, disk, slow, rollout, named or input";
-    private const int EffectsEach = 4;
+
+    // Every fourth seed uses the replication mode that the layer's users don't get by default.
+    private const int OtherModeEach = 4;
 
     internal bool IsKillTable { get; private set; }
 
@@ -88,6 +91,9 @@ internal sealed class Arguments
     /// <summary>Whether every seed uses effects replication.</summary>
     internal bool ForcesEffects { get; private set; }
 
+    /// <summary>Whether every seed uses statement replication.</summary>
+    internal bool ForcesStatements { get; private set; }
+
     /// <summary>Whether every seed runs interactive transactions with the write lock.</summary>
     internal bool ForcesWriteLock { get; private set; }
 
@@ -95,6 +101,7 @@ internal sealed class Arguments
     internal string[] WorkloadOptions =>
         ForcesWriteLock ? ["--write-lock"]
         : ForcesEffects ? ["--effects"]
+        : ForcesStatements ? ["--statements"]
         : [];
 
     internal ulong From { get; private set; } = 1;
@@ -129,11 +136,12 @@ internal sealed class Arguments
     /// <summary>The numbers of the faults to inject in a node-layer seed; null for all.</summary>
     internal IReadOnlySet<int>? Faults { get; private set; }
 
-    /// <summary>Returns whether a seed uses effects replication even without <c>--effects</c>.</summary>
-    internal static bool IsEffectsSeed(ulong seed) => seed % EffectsEach == 1;
+    /// <summary>Returns whether a seed of a SQL layer uses effects replication if no mode is forced.</summary>
+    internal static bool IsEffectsSqlSeed(ulong seed) => seed % OtherModeEach != 2;
 
     /// <summary>Returns whether a seed uses effects replication.</summary>
-    internal bool UsesEffects(ulong seed) => ForcesEffects || IsEffectsSeed(seed);
+    internal bool UsesEffects(ulong seed) =>
+        ForcesEffects || (!ForcesStatements && (IsNode ? seed % OtherModeEach == 1 : IsEffectsSqlSeed(seed)));
 
     /// <summary>Returns whether <c>--part</c> selects the planted bug at this index.</summary>
     internal bool IsInPart(int index) => index % Part.Count == Part.Number - 1;
@@ -219,6 +227,9 @@ internal sealed class Arguments
                 case "--effects":
                     arguments.ForcesEffects = true;
                     break;
+                case "--statements":
+                    arguments.ForcesStatements = true;
+                    break;
                 case "--write-lock":
                     arguments.ForcesEffects = true;
                     arguments.ForcesWriteLock = true;
@@ -262,6 +273,16 @@ internal sealed class Arguments
         if (ForcesEffects && layer is not ("node" or "sqlite" or "input"))
         {
             return "--effects requires --layer node, sqlite or input.";
+        }
+
+        if (ForcesStatements && layer is not ("sqlite" or "input"))
+        {
+            return "--statements requires --layer sqlite or input.";
+        }
+
+        if (ForcesStatements && ForcesEffects)
+        {
+            return "--statements can't be combined with --effects or --write-lock.";
         }
 
         if (IsKillTable)

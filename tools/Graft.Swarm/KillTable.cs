@@ -160,7 +160,7 @@ internal sealed partial class KillTable
                 "--runtimeconfig",
                 configuration,
                 $"{Program}.dll",
-                .. World(),
+                .. World(bug),
                 "--seeds",
                 Text(_arguments.BudgetSeeds ?? 2000),
                 "--from",
@@ -213,7 +213,7 @@ internal sealed partial class KillTable
     {
         using Process run = Start(
             $"without {bug.Name}",
-            [$"{Program}.dll", .. World(), "--seeds", "1", "--from", seed]
+            [$"{Program}.dll", .. World(bug), "--seeds", "1", "--from", seed]
         );
         run.StandardOutput.ReadToEnd();
         run.WaitForExit();
@@ -221,7 +221,7 @@ internal sealed partial class KillTable
     }
 
     // The arguments that determine a seed's behavior.
-    private string[] World()
+    private string[] World(Bug bug)
     {
         string[] rot = _arguments.AllowsRot ? ["--rot"] : [];
         string layer =
@@ -235,7 +235,9 @@ internal sealed partial class KillTable
             : _arguments.IsRollout ? "rollout"
             : _arguments.IsNamed ? "named"
             : "core";
-        return [.. rot, .. _arguments.WorkloadOptions, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
+        string[] workload =
+            _arguments.WorkloadOptions is [] && bug.NeedsStatements ? ["--statements"] : _arguments.WorkloadOptions;
+        return [.. rot, .. workload, "--layer", layer, "--seconds", Text(_arguments.Seconds)];
     }
 
     /// <summary>
@@ -332,6 +334,8 @@ internal sealed partial class KillTable
     /// <summary>One entry in a project's list of planted bugs.</summary>
     internal readonly record struct Bug(string Project, string Name, string Exhibit)
     {
+        internal bool NeedsStatements => Exhibit.EndsWith(", statements", StringComparison.Ordinal);
+
         internal bool NeedsSlowDisks => Exhibit == "slow disks";
 
         internal bool NeedsDatabases => Exhibit == "databases.md";

@@ -73,7 +73,7 @@ internal sealed class NodeLayer(
 
     internal static Subject MakeDatabase(ulong seed, bool usesEffects, bool forcesWriteLock)
     {
-        if (usesEffects && !forcesWriteLock && seed % SubscribersEach == 1)
+        if (!forcesWriteLock && HasSubscribers(seed, usesEffects))
         {
             return SqliteSubject.Make(new ChangeSubscribers());
         }
@@ -83,10 +83,16 @@ internal sealed class NodeLayer(
             : seed / StartsEach % 2 == 0 ? EffectsStart.AtCreation
             : EffectsStart.UnderLoad;
         bool upgradesFromPrevious = seed >= PreviousRulesFrom && seed % 2 == 0;
-        return forcesWriteLock || seed % TransactionsEach == 0
+        return forcesWriteLock || RunsTransactions(seed, usesEffects)
             ? SqliteSubject.Make(new OpenTransactions { UsesLock = usesEffects }, effects)
             : SqliteSubject.Make(upgradesFromPrevious, effects, limitsFts4: !upgradesFromPrevious);
     }
+
+    /// <summary>Returns whether a seed runs transactions, which take the write lock if it uses effects.</summary>
+    internal static bool RunsTransactions(ulong seed, bool usesEffects) =>
+        seed % TransactionsEach == 0 && !HasSubscribers(seed, usesEffects);
+
+    private static bool HasSubscribers(ulong seed, bool usesEffects) => usesEffects && seed % SubscribersEach == 1;
 
     internal override void PrintSums(long seeds, double seconds)
     {

@@ -30,7 +30,7 @@ internal sealed class SeedRun
             : arguments.IsNamed ? new NamedLayer()
             : arguments.IsSlow ? new SlowDiskLayer()
             : arguments.IsRollout ? new RolloutLayer()
-            : arguments.IsInput ? new InputLayer(arguments.ForcesEffects)
+            : arguments.IsInput ? new InputLayer(arguments)
             : arguments.IsNode ? new NodeLayer("node", arguments.Seconds, static _ => null, arguments)
             : arguments.IsSqlite
                 ? new NodeLayer(

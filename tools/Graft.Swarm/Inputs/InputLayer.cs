@@ -6,8 +6,8 @@ namespace Graft.Swarm;
 /// <summary>
 /// Applies generated inputs to the databases of three nodes and compares the results with plain SQLite.
 /// </summary>
-/// <param name="forcesEffects">Whether every seed uses effects replication.</param>
-internal sealed class InputLayer(bool forcesEffects = false) : SeedLayer
+/// <param name="arguments">The command line, which may force a replication mode.</param>
+internal sealed class InputLayer(Arguments? arguments = null) : SeedLayer
 {
     private const int InputsEach = 60;
 
@@ -29,7 +29,7 @@ internal sealed class InputLayer(bool forcesEffects = false) : SeedLayer
     internal override SeedOutcome Simulate(ulong seed, Action<string>? trace)
     {
         var draws = new InputDraws(seed);
-        bool usesEffects = forcesEffects || Arguments.IsEffectsSeed(seed);
+        bool usesEffects = arguments?.UsesEffects(seed) ?? Arguments.IsEffectsSqlSeed(seed);
         InputStep[] steps = usesEffects ? draws.WithEffectsOnly(draws.Script(InputsEach)) : draws.Script(InputsEach);
         var refusals = new List<string>();
         var clock = Stopwatch.StartNew();
@@ -66,8 +66,13 @@ internal sealed class InputLayer(bool forcesEffects = false) : SeedLayer
     }
 
     internal override string ReplayCommand(ulong seed) =>
-        $"./swarm {PlantedBug.Property}--layer input --seeds 1 --from {seed} "
-        + $"--trace{(forcesEffects ? " --effects" : "")}";
+        string.Join(
+            ' ',
+            [
+                $"./swarm {PlantedBug.Property}--layer input --seeds 1 --from {seed} --trace",
+                .. arguments?.WorkloadOptions ?? [],
+            ]
+        );
 
     internal override void PrintSums(long seeds, double seconds)
     {
