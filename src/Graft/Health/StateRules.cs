@@ -73,7 +73,7 @@ internal static class StateRules
         [Trouble, ApplyLag, Copies, Damage, Repair, Executor, Blocked, Refused]
     );
 
-    private const string Help = "graft help replication-modes";
+    private const string Help = "graft help damage";
 
     /// <summary>Returns whether every running member with data has stopped applying writes.</summary>
     internal static bool AreAllHalted(ClusterFacts facts) =>
@@ -141,7 +141,7 @@ internal static class StateRules
         if (vitals.Repair.Length > 0)
         {
             string reason = $"{node} has repaired damaged data";
-            yield return Repair.Warning(reason, vitals.Repair, "graft help failures").Announced(reason);
+            yield return Repair.Warning(reason, vitals.Repair, "graft help damage").Announced(reason);
         }
     }
 
