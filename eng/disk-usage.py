@@ -3,7 +3,7 @@
 
 Loads a database, overwrites its rows, takes a backup, and restarts a follower that has missed a pass. No write is
 retried until --fill has filled the disk. Prints the peak usage of each phase, and exits with 1 if a write fails. The
-results are in docs/reference/platforms.md.
+results are in docs/reference/limits.md.
 """
 
 import argparse
