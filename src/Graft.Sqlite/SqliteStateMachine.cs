@@ -190,7 +190,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
 
     /// <summary>
     /// Whether the database was discarded after a failed fsync or corruption, including data reported as durable. The
-    /// node then restores the newest snapshot (docs/internals/sqlite.md, J4 and J6).
+    /// node then restores the newest snapshot (docs/internals/statement-replication.md, J4 and J6).
     /// </summary>
     internal bool IsDiscarded => _replica?.IsDiscarded ?? false;
 

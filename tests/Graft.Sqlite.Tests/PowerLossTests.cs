@@ -8,7 +8,7 @@ namespace Graft.Sqlite.Tests;
 /// Simulates power loss at any file call, with any subset of unsynced writes surviving. The database must be at some
 /// commit, and replaying the log must restore the rest.
 /// </summary>
-/// <remarks>See docs/internals/sqlite.md, J2.</remarks>
+/// <remarks>See docs/internals/statement-replication.md, J2.</remarks>
 public sealed class PowerLossTests
 {
     private const string Many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 60) ";

@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Splits a command that exceeds the maximum log entry size into several: an announcement, the parts, and a final
-/// command that applies the reassembled original (docs/internals/sqlite.md, section 11).
+/// command that applies the reassembled original (docs/internals/sql-format.md, <i>Uploads and long requests</i>).
 /// </summary>
 internal static class CommandParts
 {

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Sqlite;
 
-/// <summary>Encodes and decodes commands (docs/internals/sqlite.md, section 4).</summary>
+/// <summary>Encodes and decodes commands (docs/internals/sql-format.md, <i>Commands</i>).</summary>
 internal static class SqlCommandCodec
 {
     /// <summary>

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>Encodes the statements of commands and queries (docs/internals/sqlite.md, section 4).</summary>
+/// <summary>Encodes the statements of commands and queries (docs/internals/sql-format.md, <i>Commands</i>).</summary>
 internal static class SqlItems
 {
     private static readonly SqlStatement Blank = new(" ");

@@ -1,6 +1,6 @@
 namespace Graft.Sqlite;
 
-/// <summary>Encodes and decodes queries (docs/internals/sqlite.md, section 12).</summary>
+/// <summary>Encodes and decodes queries (docs/internals/sql-format.md, <i>Queries</i>).</summary>
 internal static class SqlQueryCodec
 {
     private const byte Statements = 1;

@@ -4,7 +4,8 @@ using System.Globalization;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Encodes and decodes <see cref="SqlCommandKind.Transaction"/> commands (docs/internals/sqlite.md, section 4).
+/// Encodes and decodes <see cref="SqlCommandKind.Transaction"/> commands
+/// (docs/internals/sql-format.md, <i>Commands</i>).
 /// </summary>
 internal static class TransactionCodec
 {

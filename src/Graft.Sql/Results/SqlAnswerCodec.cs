@@ -3,7 +3,7 @@ using System.Text;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Decodes results (docs/internals/sqlite.md, section 6). <see cref="SqlAnswerWriter"/> encodes them.
+/// Decodes results (docs/internals/sql-format.md, <i>Responses</i>). <see cref="SqlAnswerWriter"/> encodes them.
 /// </summary>
 internal static class SqlAnswerCodec
 {

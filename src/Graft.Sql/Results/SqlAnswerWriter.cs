@@ -4,8 +4,8 @@ using System.Security.Cryptography;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Encodes results directly from SQLite's memory while the statements run (docs/internals/sqlite.md, section 6). Call
-/// <see cref="Begin"/> to reuse it for the next request.
+/// Encodes results directly from SQLite's memory while the statements run
+/// (docs/internals/sql-format.md, <i>Responses</i>). Call <see cref="Begin"/> to reuse it for the next request.
 /// </summary>
 /// <remarks>
 /// Once the size limit is exceeded, further data is dropped and <see cref="IsOverLimit"/> is set. Rolling back to an

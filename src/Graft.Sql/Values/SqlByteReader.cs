@@ -105,7 +105,7 @@ internal ref struct SqlByteReader
     internal string ReadText(string description) => Encoding.UTF8.GetString(ReadBlob(description).Span);
 
     /// <summary>
-    /// Reads a value (docs/internals/sqlite.md, section 4). A zero blob is allowed only in a parameter.
+    /// Reads a value (docs/internals/sql-format.md, <i>Commands</i>). A zero blob is allowed only in a parameter.
     /// </summary>
     internal SqlValue ReadValue(bool isParameter)
     {

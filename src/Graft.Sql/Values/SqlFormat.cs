@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Constants shared by the formats of commands, queries and results (docs/internals/sqlite.md, sections 4, 6 and 12).
+/// Constants shared by the formats of commands, queries and results (docs/internals/sql-format.md).
 /// </summary>
 internal static class SqlFormat
 {

@@ -8,7 +8,7 @@ internal static class DatabaseCopy
     /// <summary>Copies the snapshot that a reader sees.</summary>
     /// <param name="source">
     /// The reader. As long as the reader's transaction is open, concurrent commits do not restart the copy
-    /// (docs/internals/sqlite.md, section 10).
+    /// (docs/internals/statement-replication.md, <i>Snapshots</i>).
     /// </param>
     /// <param name="target">A connection to a separate, empty file.</param>
     /// <param name="cancellation">Checked between steps.</param>

@@ -269,7 +269,7 @@ internal sealed class Generations
 
     /// <summary>
     /// Opens a database file for raw reads. The file must not be open in any SQLite connection, because closing this
-    /// handle would release that connection's locks (docs/internals/sqlite.md, K2).
+    /// handle would release that connection's locks (docs/internals/statement-replication.md, K2).
     /// </summary>
     /// <param name="database">The file's path.</param>
     internal IDiskFile Open(string database) => _disk.Open(Path.GetFileName(database), DiskAccess.Read);

@@ -2,7 +2,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Detects corruption at rest in the current database file, caused by bit rot or by another program writing to it
-/// (docs/internals/sqlite.md, J6).
+/// (docs/internals/statement-replication.md, J6).
 /// </summary>
 /// <param name="open">Opens the file for reading.</param>
 /// <param name="time">The clock.</param>

@@ -6,8 +6,9 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// Receives and assembles the chunks of an upload, which is either a replacement database or a long SQL script
-/// (docs/internals/sqlite.md, section 11). The chunks are stored in the batch's transaction, so every snapshot contains
-/// them and a node that joins mid-upload has them too. The exception is a database in the <see cref="Spool"/>.
+/// (docs/internals/sql-format.md, <i>Uploads and long requests</i>). The chunks are stored in the batch's transaction,
+/// so every snapshot contains them and a node that joins mid-upload has them too. The exception is a database in the
+/// <see cref="Spool"/>.
 /// </summary>
 /// <param name="session">The current database.</param>
 /// <param name="files">The directory in which the new database is assembled.</param>

@@ -1,7 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Flushes the WAL, and discards the database after a failed fsync or corruption (docs/internals/sqlite.md, J4 and J6).
+/// Flushes the WAL, and discards the database after a failed fsync or corruption
+/// (docs/internals/statement-replication.md, J4 and J6).
 /// </summary>
 /// <param name="files">The database's directory.</param>
 /// <param name="corruptionCheck">Checks the current file.</param>

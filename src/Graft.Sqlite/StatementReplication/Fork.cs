@@ -4,7 +4,7 @@ namespace Graft.Sqlite;
 /// A private copy-on-write view of the database as of one commit. Writes to the fork never reach the database. Use from
 /// one thread at a time, except where a member is documented otherwise.
 /// </summary>
-/// <remarks>See docs/internals/sqlite.md, section 16.</remarks>
+/// <remarks>See docs/internals/statement-replication.md, <i>Forks</i>.</remarks>
 internal sealed unsafe class Fork : IFork
 {
     private const int WalHeadBytes = 32;

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Graft.Sqlite;
 
 /// <summary>Creates forks of a database that is open for writing.</summary>
-/// <remarks>See docs/internals/sqlite.md, section 16.</remarks>
+/// <remarks>See docs/internals/statement-replication.md, <i>Forks</i>.</remarks>
 internal sealed class ForkStore : IDisposable
 {
     private const int SavedChunksInMemory = 64;

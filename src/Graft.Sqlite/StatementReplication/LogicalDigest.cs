@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// A digest of the database's contents as clients see them. The digest ignores page layout, free space and Graft's
-/// internal tables (docs/internals/sqlite.md, section 14).
+/// internal tables (docs/internals/statement-replication.md, <i>State digest</i>).
 /// </summary>
 internal sealed class LogicalDigest(
     Reader reader,

@@ -1,8 +1,8 @@
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Keeps the WAL small by checkpointing (docs/internals/sqlite.md, J3 and Q4). Use on the writer thread, except for
-/// <see cref="Register"/>.
+/// Keeps the WAL small by checkpointing (docs/internals/statement-replication.md, J3 and Q4). Use on the writer
+/// thread, except for <see cref="Register"/>.
 /// </summary>
 /// <remarks>
 /// SQLite resets the WAL only after a moment when the WAL is fully checkpointed and has no readers. With overlapping

@@ -102,7 +102,7 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
 
     /// <summary>
     /// Whether an fsync of a database or WAL file has ever failed. The data may be lost, and a retry would falsely
-    /// report success (docs/internals/sqlite.md, J4).
+    /// report success (docs/internals/statement-replication.md, J4).
     /// </summary>
     internal bool FlushFailed { get; private set; }
 
