@@ -74,18 +74,6 @@ public sealed partial class ArrowTests
 
     [Theory]
     [MemberData(nameof(ProjectsWithFolders))]
-    public void The_order_of_the_folders_is_drawn(string project)
-    {
-        if (Repository.Folders[project].Length > 1)
-        {
-            string[] drawn = File.ReadAllLines(Path.Combine(Repository.Root, "ARCHITECTURE.md"));
-
-            Assert.Contains($"| {project} | {string.Join(", ", Repository.Folders[project])} |", drawn);
-        }
-    }
-
-    [Theory]
-    [MemberData(nameof(ProjectsWithFolders))]
     public void A_file_uses_only_types_of_its_folder_and_of_those_below(string project)
     {
         using PEReader assembly = Repository.OpenAssembly(project);

@@ -142,8 +142,8 @@ internal static class Repository
     };
 
     /// <summary>
-    /// Each project's folders from the lowest layer to the highest, as listed in ARCHITECTURE.md. A file may use types
-    /// from its own folder and from earlier ones. "." is the folder of the project file.
+    /// Each project's folders from the lowest layer to the highest. A file may use types from its own folder and from
+    /// earlier ones. "." is the folder of the project file.
     /// </summary>
     internal static readonly SortedDictionary<string, string[]> Folders = new(StringComparer.Ordinal)
     {
