@@ -1,7 +1,7 @@
 # Prometheus alerting rules for Graft. The rules expect one job per cluster, with "graft" in its name.
-# docs/operations/monitoring.md shows the scrape configuration, and explains how to respond to each alert.
+# docs/operations/monitoring.md shows the scrape configuration, and docs/reference/alerts.md explains each alert.
 #
-# The nodes evaluate the health conditions (docs/operations/health.md): 0 is ok, 1 warning, 2 unknown and 3 failing.
+# The nodes evaluate the health conditions (docs/reference/conditions.md): 0 is ok, 1 warning, 2 unknown, 3 failing.
 # The other rules cover what only Prometheus can see, such as failed scrapes and rates.
 groups:
   - name: graft

@@ -47,7 +47,7 @@ public sealed partial class AlertTests
     [Fact]
     public void Every_alert_is_on_the_page_with_its_weight()
     {
-        string page = Page("operations", "monitoring.md");
+        string page = Page("reference", "alerts.md");
 
         Assert.NotEmpty(Alert().Matches(Rules));
         Repository.AssertNone(

@@ -11,12 +11,13 @@ public sealed class HealthPageTests
     [Fact]
     public void The_table_of_conditions_is_up_to_date()
     {
-        string path = Path.Combine(SourceTree.Root, "docs", "operations", "health.md");
+        string path = Path.Combine(SourceTree.Root, "docs", "reference", "conditions.md");
         string page = File.ReadAllText(path).ReplaceLineEndings("\n");
         IEnumerable<string> rows =
             from kind in HealthReport.Catalog
             orderby kind.Question
-            select $"| `{kind.Id}` | {Condition.KeyOf(kind.Question)} | {kind.Meaning} | {kind.Remedy} |\n";
+            let remedy = Relink(kind.Remedy)
+            select $"| `{kind.Id}` | {Condition.KeyOf(kind.Question)} | {kind.Meaning} | {remedy} |\n";
         string expected = page[..page.IndexOf(Header, StringComparison.Ordinal)] + Header + string.Concat(rows);
         if (Environment.GetEnvironmentVariable("GRAFT_REWRITE") == "1" && page != expected)
         {
@@ -27,4 +28,10 @@ public sealed class HealthPageTests
         Assert.Equal(expected, page);
         Assert.Distinct(HealthReport.Catalog.Select(static kind => kind.Id));
     }
+
+    // The catalog's links are relative to docs/operations.
+    private static string Relink(string remedy) =>
+        remedy
+            .Replace("](", "](../operations/", StringComparison.Ordinal)
+            .Replace("../operations/../", "../", StringComparison.Ordinal);
 }

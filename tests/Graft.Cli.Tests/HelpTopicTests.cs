@@ -148,6 +148,8 @@ public sealed class HelpTopicTests
     [InlineData("quorum-loss.md", "quorum-loss")]
     [InlineData("../operations/backup.md#restore", "backups")]
     [InlineData("../reference/events.md", "event-ids")]
+    [InlineData("../reference/archive.md#epochs", "archives")]
+    [InlineData("../releases/from-0.4.md", "from-0.4")]
     [InlineData("../library/README.md#packages", "library")]
     [InlineData("../library/reads.md", "library-reads")]
     [InlineData("../library/embed-in-your-app.md", "embed-in-your-app")]

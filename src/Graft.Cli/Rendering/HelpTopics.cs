@@ -103,6 +103,7 @@ internal static partial class HelpTopics
 
             // The other pages under internals/ aren't embedded, and some have the same name as a topic.
             var parts when parts.Contains("internals") => "",
+            [.., "archive.md"] => "archives",
             [.., "backup.md"] => "backups",
             [.., "events.md"] => "event-ids",
             var parts => Stem(parts[^1]),

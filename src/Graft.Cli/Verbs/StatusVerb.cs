@@ -17,7 +17,7 @@ internal static class StatusVerb
     {
         Description =
             "Print a one-line summary, and exit with code 8 if a health condition is failing or unknown. "
-            + "graft help health lists the conditions",
+            + "graft help conditions lists the conditions",
     };
 
     private static readonly Option<string?> Restart = new("--can-restart")
