@@ -40,7 +40,8 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
     [Fact]
     public async Task Every_route_honors_the_key_or_is_documented_as_harmless()
     {
-        string page = await File.ReadAllTextAsync(Path.Combine(SourceTree.Root, "docs", "server", "http-api.md"), Over);
+        string path = Path.Combine(SourceTree.Root, "docs", "reference", "http-routes.md");
+        string page = await File.ReadAllTextAsync(path, Over);
         string harmless = page.Split("| Why a repetition is harmless |")[1].Split("\n\n")[0];
         (ulong session, int number) = (await OpenAsync("root"), 0);
 
