@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 
 /// <summary>
 /// The replica under statement replication: every node executes each command on its own SQLite file in WAL mode
-/// (docs/internals/sqlite.md).
+/// (docs/internals/statement-replication.md).
 /// </summary>
 internal sealed class StatementReplica : IReplica
 {
