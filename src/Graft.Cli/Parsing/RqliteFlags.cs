@@ -2,7 +2,7 @@ namespace Graft.Cli;
 
 /// <summary>
 /// Maps the flags of rqlite's server to their graft equivalents. <c>graft start</c> prints the equivalent of each
-/// rqlite flag on the command line, and the rqlite migration guide lists the common ones in a table.
+/// rqlite flag on the command line.
 /// </summary>
 internal static class RqliteFlags
 {
