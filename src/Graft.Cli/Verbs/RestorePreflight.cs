@@ -155,6 +155,16 @@ internal sealed class RestorePreflight
             throw new FailureException(failure with { Hints = [hint] });
         }
 
+        // Without the extensions, the local check stops before it can find a real defect.
+        if (source.Refusal is not null && (plan.Extensions ?? target.Extensions) is { } enabled)
+        {
+            string flags = string.Join(' ', enabled.Labels.Select(static label => $"--extension {label}=FILE"));
+            _warnings.Add(
+                $"warning: database {item.Name}: the file can't be fully checked without {flags}, "
+                    + "so the cluster may still refuse it"
+            );
+        }
+
         if (item.MaxBytes > 0 && item.Bytes > item.MaxBytes)
         {
             _warnings.Add($"warning: {item.Name} is larger than its max-size, so writes that add data may fail");

@@ -177,6 +177,22 @@ public sealed class RestoreAllTests : IDisposable
         Assert.Equal("42", await ReadAsync("shop", ByBucket));
     }
 
+    [Fact]
+    public async Task A_dry_run_warns_about_a_file_that_it_cannot_check_without_an_extension()
+    {
+        await LoseClusterAsync("shop");
+        await using GraftServer server = await StartAsync("new");
+
+        TestTerminal dry = await RunAsync("restore", Saved, "--all", "--dry-run");
+
+        Assert.Contains(
+            "database shop: the file can't be fully checked without --extension bucket@1=FILE",
+            dry.Talk,
+            StringComparison.Ordinal
+        );
+        Assert.DoesNotContain("database blog: the file", dry.Talk, StringComparison.Ordinal);
+    }
+
     private static List<string> SettingsOf(GraftServer server) =>
         [
             .. server
