@@ -45,7 +45,7 @@ internal sealed class RestoreExtensions(
     /// <param name="needs">What the schema needs.</param>
     /// <param name="plan">The plan for the database's settings.</param>
     /// <param name="target">The database before the restore.</param>
-    /// <returns>The needs that the source's own extensions didn't meet either.</returns>
+    /// <returns>The unmet needs, which the caller must report.</returns>
     /// <exception cref="FailureException">An extension is missing, or can't be enabled.</exception>
     internal SchemaNeed[] Check(
         Invocation run,
@@ -57,7 +57,8 @@ internal sealed class RestoreExtensions(
         ExtensionList enabled = plan.Extensions ?? target.Extensions ?? ExtensionList.None;
         ThrowIfLacking(enabled);
         SchemaNeed[] unmet = FindUnmet(needs, enabled);
-        if (unmet.Length == 0 || plan.SourceExtensions is not { } used || used.MissingFrom($"{enabled}").Length == 0)
+        bool preventsLoad = Array.Exists(unmet, static need => need.PreventsLoad && need.Kind != SchemaNeed.Collation);
+        if (!preventsLoad || plan.SourceExtensions is not { } used || used.MissingFrom($"{enabled}").Length == 0)
         {
             return unmet;
         }

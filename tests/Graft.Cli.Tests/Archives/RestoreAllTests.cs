@@ -193,6 +193,27 @@ public sealed class RestoreAllTests : IDisposable
         Assert.DoesNotContain("database blog: the file", dry.Talk, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("backup")]
+    [InlineData("archive")]
+    public async Task A_missing_extension_that_only_a_view_uses_causes_a_warning(string source)
+    {
+        await using (await StartAsync("lost", WithArchive))
+        {
+            await FillAsync();
+            await RunAsync("configuration", "set", "extensions=bucket@1", "--database", "shop");
+            await RunAsync("command", "CREATE VIEW v AS SELECT bucket(n) FROM t", "--database", "shop");
+            await SaveAsync();
+        }
+
+        await using GraftServer server = await StartTargetAsync("no extension");
+
+        TestTerminal restored = await RunAsync("restore", source == "archive" ? Archive : Saved, "--all");
+
+        Assert.Contains("the view v needs the missing function bucket", restored.Talk, StringComparison.Ordinal);
+        Assert.Equal("42", await ReadAsync("shop", "SELECT n FROM t"));
+    }
+
     private static List<string> SettingsOf(GraftServer server) =>
         [
             .. server
