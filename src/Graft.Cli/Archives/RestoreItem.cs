@@ -54,14 +54,14 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
 
     /// <summary>Reads and verifies the output of <c>graft backup --all</c>. The default database comes last.</summary>
     /// <exception cref="FailureException">The directory is incomplete, or a database is unusable.</exception>
-    internal static List<RestoreItem> ReadDirectory(string directory, string? library)
+    internal static List<RestoreItem> ReadDirectory(string directory, string? library, Action<string>? warn = null)
     {
         List<RestoreItem> items = [];
         try
         {
             Dictionary<string, long> limits = DatabaseDirectory.ReadLimits(directory);
             Dictionary<string, string> hashes = DatabaseDirectory.ReadHashes(directory);
-            Dictionary<string, SavedSettings> settings = DatabaseDirectory.ReadSettings(directory);
+            Dictionary<string, SavedSettings> settings = DatabaseDirectory.ReadSettings(directory, warn);
             foreach (
                 string path in Directory
                     .GetFiles(directory, $"*{DatabaseDirectory.Extension}")
@@ -84,6 +84,15 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
                         MaxBytes = limits.GetValueOrDefault(name),
                         Settings = settings.GetValueOrDefault(name, SavedSettings.None),
                     }
+                );
+                settings.Remove(name);
+            }
+
+            foreach (string unused in settings.Keys)
+            {
+                warn?.Invoke(
+                    $"warning: ignoring the lines for {unused} in {DatabaseDirectory.SettingsFile}, "
+                        + $"because the backup has no file {unused}{DatabaseDirectory.Extension}"
                 );
             }
         }

@@ -12,12 +12,12 @@ internal sealed class DatabaseDirectory : IDisposable
     /// <summary>The files' checksums, in the format of <c>sha256sum</c>. Version 0.5.0 didn't write it.</summary>
     internal const string HashFile = "SHA256SUMS";
 
+    /// <summary>Has a line "NAME KEY=VALUE" for each setting. Version 0.5.0 would reject these in the list.</summary>
+    internal const string SettingsFile = "settings.txt";
+
     // Lists every database with its size limit, even one whose backup has failed.
     private const string ListFile = "databases.txt";
     private const string Unfinished = "unfinished";
-
-    // Has a line "NAME KEY=VALUE" for each setting. Version 0.5.0 would reject these in the list.
-    private const string SettingsFile = "settings.txt";
 
     private readonly string _path;
     private readonly ScratchDirectory _scratch;
@@ -88,7 +88,7 @@ internal sealed class DatabaseDirectory : IDisposable
 
     /// <summary>Returns the settings by name. Version 0.5.0 recorded none.</summary>
     /// <exception cref="FailureException">A line is malformed.</exception>
-    internal static Dictionary<string, SavedSettings> ReadSettings(string directory)
+    internal static Dictionary<string, SavedSettings> ReadSettings(string directory, Action<string>? warn)
     {
         string path = Path.Join(directory, SettingsFile);
         var settings = new Dictionary<string, SavedSettings>(StringComparer.Ordinal);
@@ -98,13 +98,17 @@ internal sealed class DatabaseDirectory : IDisposable
             {
                 if (
                     line.Trim().Split(' ', 2) is not [var name, var pair]
-                    || pair.Split('=', 2) is not [var key, var value]
+                    || pair.Split('=', 2, StringSplitOptions.TrimEntries) is not [var key, var value]
                 )
                 {
                     throw Failure.Usage("expected a database's name and KEY=VALUE");
                 }
 
                 settings[name] = settings.GetValueOrDefault(name, SavedSettings.None).With(key, value);
+                if (!settings[name].Keys.Contains(key))
+                {
+                    warn?.Invoke($"warning: {path}: ignoring the unknown setting '{key}' of {name}");
+                }
             }
             catch (FailureException invalid)
             {

@@ -37,7 +37,7 @@ internal sealed record SavedSettings(ClusterMetadata Values, ImmutableHashSet<st
     /// <exception cref="FailureException">The value is invalid.</exception>
     internal SavedSettings With(string key, string value)
     {
-        ClusterMetadata values = key switch
+        ClusterMetadata? values = key switch
         {
             ExtensionList.Key => Values with
             {
@@ -54,9 +54,9 @@ internal sealed record SavedSettings(ClusterMetadata Values, ImmutableHashSet<st
             {
                 Settings = (Values.Settings ?? ClusterSettings.Parse(null)).With(setting, ParseDuration(setting)),
             },
-            _ => Values,
+            _ => null,
         };
-        return new(values, Keys.Add(key));
+        return values is null ? this : new SavedSettings(values, Keys.Add(key));
 
         bool ParseSwitch() => value is "on" or "off" ? value == "on" : throw Invalid("on or off");
 

@@ -182,7 +182,7 @@ internal sealed class NamedRestore(
         using OpenArchive? open = archive.IsDirectoryRestore(run, given) ? null : archive.Open(run, given);
         RestoreTarget target = await RestoreTarget.QueryAsync(run, connection, hasTables, false, cancellation);
         List<RestoreItem> items = open is null
-            ? RestoreItem.ReadDirectory(given, run.SqliteLibrary)
+            ? RestoreItem.ReadDirectory(given, run.SqliteLibrary, run.Warn)
             : await archive.ReadAllAsync(
                 run,
                 open,

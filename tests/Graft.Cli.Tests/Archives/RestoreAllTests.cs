@@ -214,6 +214,24 @@ public sealed class RestoreAllTests : IDisposable
         Assert.Equal("42", await ReadAsync("shop", "SELECT n FROM t"));
     }
 
+    [Theory]
+    [InlineData("shop  time-zone=+02:00", "")]
+    [InlineData("shop time-zone = +02:00", "")]
+    [InlineData("shop time_zone=+02:00", "ignoring the unknown setting 'time_zone' of shop")]
+    [InlineData("store time-zone=+02:00", "the backup has no file store.db")]
+    public void An_edited_setting_is_either_read_or_reported(string line, string warning)
+    {
+        DatabaseFile.Make(Path.Join(_scratch.CreateDirectory("saved"), "shop.db"), Table);
+        File.WriteAllText(Path.Join(Saved, "settings.txt"), line);
+        List<string> warnings = [];
+
+        RestoreItem item = Assert.Single(RestoreItem.ReadDirectory(Saved, null, warnings.Add));
+
+        Assert.Equal(warning.Length == 0 ? "time-zone" : "", string.Join(' ', item.Settings.Keys));
+        Assert.Equal(warning.Length > 0, warnings.Count > 0);
+        Assert.Contains(warning, string.Join(' ', warnings), StringComparison.Ordinal);
+    }
+
     private static List<string> SettingsOf(GraftServer server) =>
         [
             .. server
