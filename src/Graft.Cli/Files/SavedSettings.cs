@@ -71,6 +71,9 @@ internal sealed record SavedSettings(ClusterMetadata Values, ImmutableHashSet<st
     private static string[] Format(ClusterMetadata values, string? timeZone)
     {
         ClusterSettings durations = values.Settings ?? ClusterSettings.Parse(null);
+
+        // A missing interval means zero. Without a line, a new cluster would keep its initial value.
+        durations = durations.With(ClusterSetting.OptimizeInterval, durations[ClusterSetting.OptimizeInterval]);
         (string Key, string? Value)[] all =
         [
             (ExtensionList.Key, values.Extensions?.ToString()),

@@ -232,6 +232,14 @@ public sealed class RestoreAllTests : IDisposable
         Assert.Contains(warning, string.Join(' ', warnings), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_source_without_an_optimize_interval_is_saved_with_zero()
+    {
+        string[] lines = SavedSettings.Format(SavedSettings.None.Values);
+
+        Assert.Contains("optimize-interval=0s", lines, StringComparer.Ordinal);
+    }
+
     private static List<string> SettingsOf(GraftServer server) =>
         [
             .. server
