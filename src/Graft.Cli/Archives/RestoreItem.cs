@@ -69,7 +69,8 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
             )
             {
                 string name = System.IO.Path.GetFileNameWithoutExtension(path);
-                RestoreItem item = ReadFile(name, path, hashes.GetValueOrDefault(name), library);
+                string? hash = hashes.GetValueOrDefault(System.IO.Path.GetFileName(path));
+                RestoreItem item = ReadFile(name, path, hash, library);
                 if (items.Find(each => each.Name == item.Name) is { } other)
                 {
                     throw Failure.Usage(

@@ -119,7 +119,7 @@ internal sealed class DatabaseDirectory : IDisposable
         return settings;
     }
 
-    /// <summary>Returns the recorded checksums by name.</summary>
+    /// <summary>Returns the recorded checksums by file name, including the extension.</summary>
     internal static Dictionary<string, string> ReadHashes(string directory)
     {
         string path = Path.Join(directory, HashFile);
@@ -128,10 +128,13 @@ internal sealed class DatabaseDirectory : IDisposable
         {
             if (line.Split([' ', '*'], StringSplitOptions.RemoveEmptyEntries) is not [var hash, var file])
             {
-                throw Failure.Usage($"{path}: expected a checksum and a file name, found '{line}'");
+                throw Failure.Usage(
+                    $"{path}: expected a checksum and a file name, found '{line}'",
+                    "correct the line, or delete the file to restore without checksums"
+                );
             }
 
-            hashes[Path.GetFileNameWithoutExtension(file)] = hash;
+            hashes[Path.GetFileName(file)] = hash;
         }
 
         return hashes;

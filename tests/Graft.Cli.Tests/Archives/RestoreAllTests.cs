@@ -101,6 +101,7 @@ public sealed class RestoreAllTests : IDisposable
     [InlineData("invalid name", "rename the file")]
     [InlineData("same name", "are both the database default")]
     [InlineData("invalid setting", "correct or delete the line 'shop time-zone=Nowhere'")]
+    [InlineData("invalid checksums", "delete the file to restore without checksums")]
     [InlineData("existing", "already has a database 'shop'")]
     [InlineData("database limit", "database shop: the limit is 1 named database")]
     [InlineData("no extension", "--extension bucket@1=FILE")]
@@ -240,6 +241,18 @@ public sealed class RestoreAllTests : IDisposable
         Assert.Contains("optimize-interval=0s", lines, StringComparer.Ordinal);
     }
 
+    [Fact]
+    public void The_checksum_of_another_file_with_the_same_base_name_is_ignored()
+    {
+        string file = Path.Join(_scratch.CreateDirectory("saved"), "shop.db");
+        DatabaseFile.Make(file, Table);
+        File.WriteAllText(Path.Join(Saved, "SHA256SUMS"), $"{DatabaseDirectory.HashOf(file)}  shop.db\n00  shop.sql");
+
+        List<RestoreItem> items = RestoreItem.ReadDirectory(Saved, null);
+
+        Assert.Equal("shop", Assert.Single(items).Name);
+    }
+
     private static List<string> SettingsOf(GraftServer server) =>
         [
             .. server
@@ -278,6 +291,9 @@ public sealed class RestoreAllTests : IDisposable
                 break;
             case "invalid setting":
                 await File.AppendAllTextAsync(Path.Join(Saved, "settings.txt"), "shop time-zone=Nowhere\n", Token);
+                break;
+            case "invalid checksums":
+                await File.AppendAllTextAsync(Path.Join(Saved, "SHA256SUMS"), "shop.db\n", Token);
                 break;
             case "no extension to infer":
                 KeepFilesOfFirstFormat();
