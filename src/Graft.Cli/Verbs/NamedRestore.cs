@@ -246,6 +246,9 @@ internal sealed class NamedRestore(
 
         if (keepsDefault && !run.Typed.GetValue(dryRun))
         {
+            string[] settingsHints = items[^1].Settings.Keys.IsEmpty
+                ? []
+                : [$"that command ignores {DatabaseDirectory.SettingsFile}, so first use graft configuration set"];
             throw new FailureException(
                 new Failure(FailureCode.Incomplete, "the default database has tables, so it wasn't replaced")
                 {
@@ -255,6 +258,7 @@ internal sealed class NamedRestore(
                         open is null
                             ? $"to replace it: graft restore {ShellWord.Of(items[^1].Path)}{run.Seeds.CommandSuffix}"
                             : "to replace it, use --database default instead of --all",
+                        .. settingsHints,
                     ],
                 }
             );

@@ -431,7 +431,7 @@ public sealed class NamedRestoreTests : IDisposable
         await RunAsync("restore", all, "--all", "--dry-run");
         await ExpectTextAsync(FailureCode.Refused, "NOT applied", "restore", all, "--all");
         Assert.Null(server.Databases!.Find("shop"));
-        await ExpectAsync(FailureCode.Incomplete, "restore", all, "--all", "--yes");
+        await ExpectTextAsync(FailureCode.Incomplete, "ignores settings.txt", "restore", all, "--all", "--yes");
 
         Assert.Equal(("live", "ann"), (await ReadAsync("default"), await ReadAsync("shop")));
     }
