@@ -10,6 +10,7 @@ internal static class ClusterBackup
         using var directory = new DatabaseDirectory(path);
         List<(Invocation Run, Backup Backup)> stored = [];
         List<string> omitted = [];
+        List<string> withoutSettings = [];
         foreach (DatabaseInfo database in await DatabaseCalls.ListAsync(run, cancellation, isStale))
         {
             if (database.Phase == DatabasePhase.Unregistered)
@@ -31,12 +32,16 @@ internal static class ClusterBackup
             await backup.Confirmation.SendAsync(selected, http);
         }
 
-        return omitted.Count == 0
+        string missing =
+            omitted.Count > 0
+                ? Words.Count(omitted.Count, "database")
+                : $"the settings of {Words.Count(withoutSettings.Count, "database")}";
+        return omitted.Count == 0 && withoutSettings.Count == 0
             ? 0
             : throw new FailureException(
-                new Failure(FailureCode.Incomplete, $"the backup omits {Words.Count(omitted.Count, "database")}")
+                new Failure(FailureCode.Incomplete, $"the backup omits {missing}")
                 {
-                    Facts = [.. omitted],
+                    Facts = [.. omitted, .. withoutSettings],
                 }
             );
 
@@ -61,43 +66,68 @@ internal static class ClusterBackup
                     run.Warn($"the restore of {database.Name} is unfinished, so its backup may lack data");
                 }
 
-                directory.AddSettings(
-                    database.Name,
-                    await QuerySettingsAsync(selected, connection, backup, database.Name, cancellation)
-                );
+                try
+                {
+                    directory.AddSettings(
+                        database.Name,
+                        await QuerySettingsAsync(selected, connection, backup, cancellation)
+                    );
+                }
+                catch (FailureException unread) when (unread.Failure.Code != FailureCode.Interrupted)
+                {
+                    if (await MayExistAsync(database))
+                    {
+                        withoutSettings.Add($"{database.Name} has its data, but no settings: {Describe(unread)}");
+                    }
+                }
+
                 directory.Add(database.Name, backup.Database, backup.Index);
                 directory.Expect(database.Name, database.MaxBytes, backup.IsRestoring);
                 stored.Add((selected, backup));
             }
             catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
             {
-                if (
-                    (await DatabaseCalls.ListAsync(run, cancellation, isStale)).Any(each =>
-                        each.Id == database.Id && each.Phase != DatabasePhase.Dropping
-                    )
-                )
+                if (await ExistsAsync(database))
                 {
                     directory.Expect(database.Name, database.MaxBytes);
-                    omitted.Add(
-                        $"{database.Name}: {string.Join("; ", failed.Failure.Facts.Prepend(failed.Failure.Message))}"
-                    );
+                    omitted.Add($"{database.Name}: {Describe(failed)}");
                 }
             }
         }
+
+        async Task<bool> ExistsAsync(DatabaseInfo database) =>
+            (await DatabaseCalls.ListAsync(run, cancellation, isStale)).Any(each =>
+                each.Id == database.Id && each.Phase != DatabasePhase.Dropping
+            );
+
+        // An unreachable cluster must not discard a file that is already downloaded.
+        async Task<bool> MayExistAsync(DatabaseInfo database)
+        {
+            try
+            {
+                return await ExistsAsync(database);
+            }
+            catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+            {
+                return true;
+            }
+        }
     }
+
+    private static string Describe(FailureException failed) =>
+        string.Join("; ", failed.Failure.Facts.Prepend(failed.Failure.Message));
 
     // The node that made the copy has applied all changes of settings that precede the copy, and needs no quorum.
     private static async Task<string[]> QuerySettingsAsync(
         Invocation run,
         Connection connection,
         Backup backup,
-        string name,
         CancellationToken cancellation
     )
     {
+        NodeReport report = await NodeReport.QueryAsync(run, backup.Node, run.Timeout, false, cancellation);
         try
         {
-            NodeReport report = await NodeReport.QueryAsync(run, backup.Node, run.Timeout, false, cancellation);
             byte[] query = SqlWire.Encode(
                 new SqlQuery([new SqlStatement("PRAGMA foreign_keys")]) { TimeMax = run.Timeout }
             );
@@ -113,8 +143,8 @@ internal static class ClusterBackup
         }
         catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
         {
-            run.Warn($"warning: the backup has the data of {name}, but not its settings: {failed.Failure.Message}");
-            return [];
+            // A restore never changes foreign-keys. It uses the value only to warn about a difference.
+            return SavedSettings.Format(report.Vitals, null);
         }
     }
 }

@@ -253,6 +253,33 @@ public sealed class RestoreAllTests : IDisposable
         Assert.Equal("shop", Assert.Single(items).Name);
     }
 
+    [Fact]
+    public async Task A_backup_that_cannot_read_the_settings_keeps_the_data_and_is_incomplete()
+    {
+        await using GraftServer server = await StartAsync("node");
+        await RunAsync("database", "create", "shop");
+        await RunAsync("command", Table, "--database", "shop");
+        var backup = new TestTerminal();
+
+        // Only the request for the node's report uses a cached connection to a named database.
+        Terminal failing = backup.Terminal with
+        {
+            Opened = static opened =>
+            {
+                if (opened is CallConnection { Server.Group: { } group } && GroupNames.IsAssigned(group))
+                {
+                    throw new IOException("The connection was reset.");
+                }
+            },
+        };
+
+        int code = await GraftProgram.RunAsync(["backup", Saved, "--all", .. Login()], failing);
+
+        Assert.Equal((int)FailureCode.Incomplete, code);
+        Assert.Contains("shop has its data, but no settings", backup.Talk, StringComparison.Ordinal);
+        Assert.Equal(["shop", "default"], RestoreItem.ReadDirectory(Saved, null).Select(static each => each.Name));
+    }
+
     private static List<string> SettingsOf(GraftServer server) =>
         [
             .. server
