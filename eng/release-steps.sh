@@ -24,6 +24,10 @@ step generated-sql-statements 'Deterministic SQL, with statement replication' \
 step sql-statements 'SQL under simulated faults, with statement replication' \
   ./swarm --layer sqlite --statements --minutes 15
 
+step combined 'Backups, archives and undo with all pairs of features' \
+  env GRAFT_COMBINED_SEEDS=100 GRAFT_TEST_TIMEOUT_MINUTES=18 ./test Cli --filter-class '*.CombinedTests' \
+  --show-live-output on
+
 step chaos-start 'Exactly-once writes under real faults' ./chaos --layer start --minutes 15 --seed 2
 step chaos-run 'An unmodified application under real faults' ./chaos --layer run --minutes 15 --seed 2
 step chaos-upgrade 'A rolling upgrade from the previous release' \

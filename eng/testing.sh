@@ -162,11 +162,11 @@ make_memory_directory() {
   fi
 }
 
-# items_needed_by LIST
-# The items of eng/prepare.sh for a list of end-to-end tests. xUnit doesn't list traits, so this reads the sources.
+# items_needed_by PROJECT LIST
+# The items of eng/prepare.sh for a list of a project's tests. xUnit doesn't list traits, so this reads the sources.
 items_needed_by() {
   local name item
-  find tests/Graft.EndToEnd.Tests -name '*Tests.cs' -exec awk -F '"' '
+  find "tests/$1" -name '*Tests.cs' -exec awk -F '"' '
     /^ *\[Trait\("Needs", / { items[count++] = $4 }
     count && /^ *public / {
       name = $0
@@ -174,6 +174,6 @@ items_needed_by() {
       sub(/.* /, "", name)
       while (count) print name, items[--count]
     }' {} + | while read -r name item; do
-    ! grep -q -w -F "$name" "$1" || echo "$item"
+    ! grep -q -w -F "$name" "$2" || echo "$item"
   done | sort -u
 }

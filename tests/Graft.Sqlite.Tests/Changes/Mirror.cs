@@ -50,9 +50,16 @@ internal sealed class Mirror : IDisposable
     /// <summary>Asserts that a database has the same schema and rows, including rowids and storage classes.</summary>
     /// <param name="query">Queries that database.</param>
     /// <param name="only">The only table that the mirror must have; null for all tables.</param>
-    internal async Task AssertEqualAsync(Func<string, Task<SqlAnswer>> query, string? only = null)
+    /// <param name="ignoredPrefix">The prefix of the names of objects that the mirror didn't receive.</param>
+    internal async Task AssertEqualAsync(
+        Func<string, Task<SqlAnswer>> query,
+        string? only = null,
+        string? ignoredPrefix = null
+    )
     {
-        string filter = only is null ? "" : $"AND tbl_name='{only}'";
+        string filter =
+            (only is null ? "" : $"AND tbl_name='{only}'")
+            + (ignoredPrefix is null ? "" : $" AND name NOT GLOB '{ignoredPrefix}*'");
         Assert.Equal(Values(await query($"{Objects} {filter} ORDER BY 1, 2")), Run($"{Objects} ORDER BY 1, 2", []));
         const string Tables =
             "SELECT name FROM pragma_table_list WHERE type='table' AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'";

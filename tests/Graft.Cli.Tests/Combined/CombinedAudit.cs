@@ -1,0 +1,150 @@
+using Graft.Sqlite;
+using Checkpoint = Graft.Cli.Tests.AuditedDatabase.Checkpoint;
+
+namespace Graft.Cli.Tests;
+
+/// <summary>Gets the data of a <see cref="CombinedRun"/> back in every way, and checks it.</summary>
+internal sealed class CombinedAudit(CombinedRun run, CombinedCluster cluster)
+{
+    private readonly Recoveries _recoveries = new(run, cluster);
+
+    private static CancellationToken Token => TestContext.Current.CancellationToken;
+
+    internal async Task RunAsync(List<AuditedDatabase> databases)
+    {
+        foreach (AuditedDatabase database in databases)
+        {
+            while (database.Mistakes is [.., var latest])
+            {
+                await _recoveries.UndoAsync(database, latest);
+            }
+
+            await _recoveries.ArchiveAsync(database);
+            await _recoveries.ReexecuteAsync(database);
+        }
+
+        await CheckBackupAsync(databases);
+        await CheckArchiveAsync(databases);
+    }
+
+    /// <summary>Describes the accounts, webhooks and settings, which a restore from an archive promises.</summary>
+    private static List<string> MetadataOf(SqliteStateMachine machine) =>
+        [
+            .. machine.Accounts.Accounts.Values.Select(AccountCodec.ToText),
+            .. machine.Accounts.Tokens.Values.Select(AccountCodec.ToText),
+            .. machine.Webhooks.Current.Select(static each => $"webhook {each.Name} {each.Url} {each.Secret}"),
+            .. SettingsOf(machine),
+        ];
+
+    /// <summary>Describes the settings, which a restore from a backup directory promises too.</summary>
+    private static List<string> SettingsOf(SqliteStateMachine machine) =>
+        [
+            .. ClusterSetting.All.Select(setting => $"{setting.Key}={machine.ClusterSettings?[setting]}"),
+            $"time-zone={machine.TimeZone?.Name}",
+            $"drop-table-cascade={machine.DropTableCascade}",
+            $"changes={machine.ChangeRetention}",
+            $"extensions={machine.EnabledExtensions}",
+            $"max-size={machine.State?.MaxBytes}",
+        ];
+
+    private async Task CheckBackupAsync(List<AuditedDatabase> databases)
+    {
+        await using var target = new CombinedCluster(run, "from-backup");
+        await target.StartAsync();
+        string directory = run.PathOf("backup");
+
+        await cluster.RunAsync("backup", directory, "--all");
+        await target.RunAsync("restore", directory, "--all", "--dry-run");
+        Assert.Single(target.Servers[0].Databases!.All);
+        await target.RunAsync("restore", directory, "--all");
+
+        foreach (AuditedDatabase database in databases)
+        {
+            await CompareAsync(database, target, SettingsOf);
+            Assert.Empty((await target.FindAsync(database.Name)).Machine.Accounts.Accounts);
+            await CheckDumpAsync(database, target);
+        }
+    }
+
+    private async Task CheckDumpAsync(AuditedDatabase database, CombinedCluster target)
+    {
+        (string file, string copy) = (run.PathOf($"{database.Name}.sql"), $"imported-{database.Name}");
+        await File.WriteAllTextAsync(file, (await cluster.RunAsync(["dump", .. database.Flags])).Out, Token);
+        await target.RunAsync("database", "create", copy);
+        if (run.Has(Feature.Extension) && run.Has(database.Kind))
+        {
+            await target.RunAsync("configuration", "set", "extensions=none", "--database", copy);
+            await target.ExpectAsync(DocumentedRefusal.MissingExtension, "import", file, "--database", copy);
+            await target.RunAsync("configuration", "set", "extensions=vec@0.1.9", "--database", copy);
+        }
+
+        await target.RunAsync("import", file, "--database", copy);
+
+        DatabaseContents imported = await DatabaseContents.ReadAsync(target, copy);
+        database.Checkpoints[^1].Contents.AssertEqual(imported, "The imported dump", DatabaseContents.IsAbsentFromDump);
+    }
+
+    private async Task CheckArchiveAsync(List<AuditedDatabase> databases)
+    {
+        await using var target = new CombinedCluster(run, "from-archive");
+        await target.StartAsync();
+        if (run.Has(Feature.Encryption))
+        {
+            await target.ExpectAsync(DocumentedRefusal.MissingKey, "restore", run.Archive, "--all");
+            run.ClusterFeatures.Add(Feature.Encryption);
+        }
+
+        await target.RunAsync(["archive", "verify", run.Archive, "--all", .. run.KeyFlags]);
+        await target.RunAsync(["restore", run.Archive, "--all", .. run.KeyFlags]);
+
+        foreach (AuditedDatabase database in databases)
+        {
+            await CompareAsync(database, target, MetadataOf);
+            await using (
+                ProtocolClient client = await ProtocolClient.OpenAsync(
+                    Feature.Http,
+                    target,
+                    target.Servers[0],
+                    database
+                )
+            )
+            {
+                // The application's token is still valid.
+                await client.ExecuteAsync("DELETE FROM ledger");
+            }
+
+            foreach (Checkpoint point in database.Checkpoints.OrderBy(_ => run.Random.NextUInt64()).Take(2))
+            {
+                string copy = $"{database.Name}-{point.Number}";
+                await target.RunAsync([
+                    "restore",
+                    run.Archive,
+                    "--before",
+                    $"{point.Index.Next.Value}",
+                    "--as",
+                    copy,
+                    .. database.Flags,
+                    .. run.KeyFlags,
+                ]);
+                point.Contents.AssertEqual(
+                    await DatabaseContents.ReadAsync(target, copy),
+                    $"Checkpoint {point.Number}"
+                );
+            }
+        }
+    }
+
+    private async Task CompareAsync(
+        AuditedDatabase database,
+        CombinedCluster target,
+        Func<SqliteStateMachine, List<string>> describe
+    )
+    {
+        DatabaseContents restored = await DatabaseContents.ReadAsync(target, database.Name);
+        database.Checkpoints[^1].Contents.AssertEqual(restored, $"The restored database {database.Name}");
+        Assert.Equal(
+            describe((await cluster.FindAsync(database.Name)).Machine),
+            describe((await target.FindAsync(database.Name)).Machine)
+        );
+    }
+}
