@@ -26,7 +26,7 @@ internal sealed partial class TestTerminal
             In = new StringReader(Input),
             Out = new StringWriter(_out) { NewLine = "\n" },
             Error = new StringWriter(_error) { NewLine = "\n" },
-            Variable = name => Variables.GetValueOrDefault(name),
+            Variable = ValueOf,
             Time = Time,
             Simulated = Simulated,
         };
@@ -40,7 +40,7 @@ internal sealed partial class TestTerminal
     internal Terminal ForRealCluster =>
         Terminal with
         {
-            Variable = name => Variables.GetValueOrDefault(name) ?? (name == "GRAFT_TIMEOUT" ? "4m" : null),
+            Variable = name => ValueOf(name) ?? (name == "GRAFT_TIMEOUT" ? "4m" : null),
         };
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
@@ -58,6 +58,15 @@ internal sealed partial class TestTerminal
         Assert.True(code == ended, $"graft {string.Join(' ', typed)} ended with {ended}, not {code}:\n{Out}\n{Error}");
         return this;
     }
+
+    // Keeps /etc/graft/graft.yml away from all tests but those that arrange configuration files themselves.
+    private string? ValueOf(string name) =>
+        Variables.GetValueOrDefault(name)
+        ?? (
+            name == ConfigFiles.Variable && !Variables.ContainsKey("HOME") && !Variables.ContainsKey("XDG_CONFIG_HOME")
+                ? ConfigFiles.Nothing
+                : null
+        );
 
     [GeneratedRegex(@"\s+(\[[a-z-]+\]\s+)?", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex Blanks();
