@@ -205,6 +205,14 @@ public sealed class ConfigTests : IDisposable
         );
     }
 
+    [Fact]
+    public async Task A_context_is_not_saved_while_configuration_files_are_off()
+    {
+        TestTerminal refused = await RunAsync(2, [("GRAFT_CONFIG", "none")], "config", "set-context", "x", "--tls");
+
+        Assert.Contains("turns configuration files off", refused.Talk, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("a b")]
     [InlineData("true")]

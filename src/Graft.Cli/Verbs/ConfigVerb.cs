@@ -333,6 +333,14 @@ internal static class ConfigVerb
             ?? (run.Terminal.Variable(ConfigFiles.Variable) is { Length: > 0 } named ? named : null)
             ?? ConfigFiles.OfUser(run.Terminal)
             ?? throw Failure.Usage("can't locate the configuration file because HOME isn't set", "add --config FILE");
+        if (path == ConfigFiles.Nothing)
+        {
+            throw Failure.Usage(
+                $"can't save a context, because --config or {ConfigFiles.Variable} turns configuration files off",
+                "add --config FILE"
+            );
+        }
+
         string changed = change(File.Exists(path) ? await File.ReadAllTextAsync(path, CancellationToken.None) : "");
 
         // Verify that the edited file still parses.
