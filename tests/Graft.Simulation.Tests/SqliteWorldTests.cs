@@ -43,6 +43,22 @@ public sealed class SqliteWorldTests
 
     [Fact]
     [Trait("Tier", "All")]
+    public void A_blocked_pool_causes_no_election_under_effects_replication_while_a_follower_has_applied_more()
+    {
+        NodeSeedReport report = NodeWorld.Run(
+            6,
+            new NodeRunSettings
+            {
+                Seconds = 8,
+                Subject = NodeLayer.MakeDatabase(6, usesEffects: true, forcesWriteLock: false),
+            }
+        );
+
+        Assert.Null(report.Failure);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public void A_seed_is_deterministic_regardless_of_tracing_and_earlier_runs()
     {
         NodeSeedReport alone = Run(742, 2);

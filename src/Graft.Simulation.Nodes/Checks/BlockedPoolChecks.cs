@@ -32,7 +32,7 @@ internal sealed class BlockedPoolChecks(
         log.Trace("world", "all applications block their thread pools");
         SimulatedProcess[] blocked = [.. cluster.Members.Select(static node => node.Process!)];
         Array.ForEach(blocked, static process => process.IsPoolBlocked = true);
-        await loop.DelayAsync(options.ElectionTimeout * BlockedFor);
+        await WaitWhileBlockedAsync();
         Array.ForEach(blocked, static process => process.IsPoolBlocked = false);
 
         // Give any node that lost contact with the leader time to log the event.
@@ -79,4 +79,24 @@ internal sealed class BlockedPoolChecks(
         );
         process.IsPoolBlocked = false;
     }
+
+    // State machines may need the pool. A leader whose state machine stays behind another voter's is stalled, and must
+    // transfer leadership (docs/internals/fitness.md). In that case only, the wait ends just before the limit, which is
+    // still several election timeouts.
+    private async Task WaitWhileBlockedAsync()
+    {
+        TimeSpan whole = options.ElectionTimeout * BlockedFor;
+        TimeSpan beforeStall = GroupFitness.Limit - options.ElectionTimeout;
+        await loop.DelayAsync(whole < beforeStall ? whole : beforeStall);
+        if (whole > beforeStall && !IsLeaderBehind())
+        {
+            await loop.DelayAsync(whole - beforeStall);
+        }
+    }
+
+    private bool IsLeaderBehind() =>
+        cluster.Leading?.Running is { } leader
+        && cluster.Members.Any(node =>
+            node.Kind != MemberKind.Witness && node.Running?.Group().Applied > leader.Group().Applied
+        );
 }
