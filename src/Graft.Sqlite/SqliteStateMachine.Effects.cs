@@ -125,12 +125,15 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
 
     ValueTask<ICommandExecutor> IExecutingStateMachine.OpenExecutorAsync(ExecutionId last, int partBytesMax) =>
         SqlExecutors.OpenAsync(
-            CreateExecutorHost(Replica is EffectsReplica effects ? effects.PinForExecutor : null),
+            CreateExecutorHost(
+                Replica is EffectsReplica effects ? effects.PinForExecutor : null,
+                _services.Options.Observer
+            ),
             last,
             partBytesMax
         );
 
-    private ExecutorHost CreateExecutorHost(Func<ExecutorPin>? pin)
+    private ExecutorHost CreateExecutorHost(Func<ExecutorPin>? pin, IWriterObserver? observer)
     {
         IReplica replica = Replica;
         var effects = replica as EffectsReplica;
@@ -154,7 +157,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             Pin = pin,
             KnownSettings = () => effects?.SettingRows,
             OpenStatementReader = replica is StatementReplica statements ? statements.OpenConnection : null,
-            Observer = _services.Options.Observer,
+            Observer = observer,
         };
     }
 

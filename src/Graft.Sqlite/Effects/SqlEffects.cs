@@ -109,6 +109,14 @@ internal readonly ref struct SqlEffects
     /// <inheritdoc cref="InsertedIds.ReportChanges"/>
     internal void ReportChanges(Action<ReadOnlySpan<byte>, long> report) => InsertedIds.ReportChanges(_rowIds, report);
 
+    /// <summary>Returns whether the row changes were abandoned, or have too many tables to list.</summary>
+    internal bool HasUnlistedChanges()
+    {
+        bool isUnlisted = false;
+        ReportChanges((table, _) => isUnlisted |= table.IsEmpty);
+        return isUnlisted;
+    }
+
     internal static SqlFormatException Malformed(string reason) =>
         new($"The effects of a SQL command are malformed: {reason}.");
 

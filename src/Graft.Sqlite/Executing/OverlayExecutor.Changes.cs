@@ -3,13 +3,24 @@ namespace Graft.Sqlite;
 /// <content>Stores the row changes of an execution (docs/internals/row-changes.md).</content>
 internal sealed partial class OverlayExecutor
 {
+    /// <summary>
+    /// Whether to abandon large row changes, if the execution repeats a logged one. If null, the free disk space
+    /// decides.
+    /// </summary>
+    internal bool? AbandonsChanges { get; set; }
+
     private void StoreChanges(WriterSession session, ExecutionId id, in AppliedAt at)
     {
         if (session.Capture is { } capture)
         {
+            if (AbandonsChanges == true)
+            {
+                capture.AbandonIfLarge();
+            }
+
             // No client allocates rowids in the table of changes.
             session.Hooks.OpenIds = null;
-            capture.End(id, at, _deltas.RowIds, Host.Space);
+            capture.End(id, at, _deltas.RowIds, AbandonsChanges is null ? Host.Space : null);
             session.Hooks.OpenIds = _deltas.RowIds;
         }
     }

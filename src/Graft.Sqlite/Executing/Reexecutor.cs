@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Pages;
 using Graft.Storage;
 
@@ -14,11 +15,13 @@ namespace Graft.Sqlite;
 /// </remarks>
 /// <param name="observer">The observer.</param>
 /// <param name="pin">Pins the newest committed version.</param>
-/// <param name="createHost">Creates the host of an executor that reads the versions which a function returns.</param>
+/// <param name="createHost">
+/// Creates the host of an executor that reads the versions which a function returns, and reports to an observer.
+/// </param>
 internal sealed class Reexecutor(
     IWriterObserver observer,
     Func<ExecutorPin> pin,
-    Func<Func<ExecutorPin>, ExecutorHost> createHost
+    Func<Func<ExecutorPin>, IWriterObserver, ExecutorHost> createHost
 ) : IAsyncDisposable
 {
     private const int PartBytes = 64 << 10;
@@ -32,6 +35,9 @@ internal sealed class Reexecutor(
     private ExecutionId _lastExecuted;
     private ExecutorPin? _before;
     private AppliedAt _at;
+
+    // A copy of the entry, if its row changes were abandoned although the leader may have stored them.
+    private AppliedEffects? _retry;
 
     /// <summary>Observes an entry whose effects are about to be applied.</summary>
     /// <returns>Whether the effects must be committed before the next entry.</returns>
@@ -63,11 +69,14 @@ internal sealed class Reexecutor(
             return true;
         }
 
+        // A leader that is short of disk space abandons row changes, and then lists none of their tables.
+        bool abandonsChanges = SqlEffects.Read(applied.Effects.Span).HasUnlistedChanges();
+        _retry = abandonsChanges ? Copy(applied) : null;
         _before = pin();
         string? failure =
             previous != default && previous != _before.Value.Last
                 ? "the replay had not committed the preceding entry"
-                : await ExecuteAsync(applied);
+                : await ExecuteAsync(applied, observer, abandonsChanges);
         if (failure is not null)
         {
             await MissAsync(failure);
@@ -86,12 +95,13 @@ internal sealed class Reexecutor(
 
         ExecutorPin after = pin();
         using IDisposable lease = after.Lease;
-        IPageSource executed = _executor!.Pages;
-        if (executed.PageCount == after.Pages.PageCount && executed.Checksum == after.Pages.Checksum)
+        if (HasSamePages(after.Pages))
         {
             Unpin();
         }
-        else if (FreePages.AreAllThatDiffer(after.Pages, executed))
+        else if (
+            FreePages.AreAllThatDiffer(after.Pages, _executor!.Pages) || await MatchesWithChangesAsync(after.Pages)
+        )
         {
             // SQLite may skip writing a page that it frees, unless its cache has spilled the page already
             // (sqlite3PagerDontWrite in pager.c). The next execution must start from the logged bytes.
@@ -111,12 +121,33 @@ internal sealed class Reexecutor(
         return (effects.Change, effects.Cause, effects.ChangesSettings);
     }
 
+    private static AppliedEffects Copy(AppliedEffects applied) =>
+        new(applied.Id, applied.At, applied.Effects.ToArray(), applied.Result.ToArray(), applied.Command.ToArray());
+
     // If a 0.5.0 leader committed a transaction without a replay, it set the flag relative to the last call's response,
     // which the log doesn't contain. The state is the last part of a result.
     private static ReadOnlySpan<byte> WithoutUnchangedFlag(ReadOnlyMemory<byte> result) =>
         SqlAnswerCodec.Decode(result).Connection is { IsUnchanged: true } state
             ? (byte[])[.. result.Span[..^state.Size], .. (state with { IsUnchanged = false }).Encode()]
             : result.Span;
+
+    private bool HasSamePages(IPageSource logged) =>
+        _executor!.Pages.PageCount == logged.PageCount && _executor.Pages.Checksum == logged.Checksum;
+
+    // The leader also lists no tables if there are too many. Row changes are stored after the client's statements have
+    // run, so the observer has already seen the rows that this execution writes.
+    private async ValueTask<bool> MatchesWithChangesAsync(IPageSource logged)
+    {
+        if (_retry is not { } applied)
+        {
+            return false;
+        }
+
+        await CloseExecutorAsync();
+        _lastExecuted = _before!.Value.Last;
+        return await ExecuteAsync(applied, new SilentObserver(), abandonsChanges: false) is null
+            && (HasSamePages(logged) || FreePages.AreAllThatDiffer(logged, _executor!.Pages));
+    }
 
     private void Report(ReplacementCause cause)
     {
@@ -133,12 +164,13 @@ internal sealed class Reexecutor(
     }
 
     // Returns why the execution proves nothing, or null if its result is the logged one.
-    private async ValueTask<string?> ExecuteAsync(AppliedEffects applied)
+    private async ValueTask<string?> ExecuteAsync(AppliedEffects applied, IWriterObserver target, bool abandonsChanges)
     {
         try
         {
-            OverlayExecutor executor = _executor ??= new(createHost(Lend), Lend, _lastExecuted, PartBytes);
+            OverlayExecutor executor = _executor ??= new(createHost(Lend, target), Lend, _lastExecuted, PartBytes);
             executor.RecordedUuidSeed = SqlEffects.Read(applied.Effects.Span).Uuids;
+            executor.AbandonsChanges = abandonsChanges;
             Execution execution = default;
             await executor.RunAsync(() =>
             {
@@ -181,18 +213,42 @@ internal sealed class Reexecutor(
 
     private async ValueTask CloseAsync()
     {
+        await CloseExecutorAsync();
+        Unpin();
+    }
+
+    private async ValueTask CloseExecutorAsync()
+    {
         if (_executor is { } executor)
         {
             _executor = null;
             await executor.DisposeAsync();
         }
-
-        Unpin();
     }
 
     private void Unpin()
     {
         _before?.Lease.Dispose();
-        _before = null;
+        (_before, _retry) = (null, null);
+    }
+
+    // An executor without any observer would apply the checks of a leader.
+    private sealed class SilentObserver : IWriterObserver
+    {
+        public bool Observes(LogIndex index) => true;
+
+        public void Missed(LogIndex index, string reason) { }
+
+        public bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema) => false;
+
+        public void Compiled(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> column) { }
+
+        public void RowChanged(AuthorizerAction action, ReadOnlySpan<byte> table, long rowId) { }
+
+        public void SchemaChanged(IReadOnlyList<SchemaObject> schema) { }
+
+        public void Loaded() { }
+
+        public void Vacuumed() { }
     }
 }

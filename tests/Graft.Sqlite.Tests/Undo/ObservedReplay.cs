@@ -19,16 +19,30 @@ internal sealed class ObservedReplay : IWriterObserver, IAsyncDisposable
     /// <summary>Starts both under statement replication.</summary>
     /// <param name="histories">The evidence, to which the caller may add later.</param>
     /// <param name="enforcesKeys">Whether foreign keys are enforced.</param>
-    internal static async Task<ObservedReplay> OpenAsync(IEnumerable<WriteHistory> histories, bool enforcesKeys = true)
+    /// <param name="nodeFreeBytes">Measures the node's disk; null if it is not monitored.</param>
+    /// <param name="replayFreeBytes">Measures the replay's disk; null if it is not monitored.</param>
+    internal static async Task<ObservedReplay> OpenAsync(
+        IEnumerable<WriteHistory> histories,
+        bool enforcesKeys = true,
+        Func<long>? nodeFreeBytes = null,
+        Func<long>? replayFreeBytes = null
+    )
     {
         var opened = new ObservedReplay(histories);
-        (opened.Node, opened.Replay) = (await OpenAsync(null), await OpenAsync(opened));
+        (opened.Node, opened.Replay) = (await OpenAsync(null, nodeFreeBytes), await OpenAsync(opened, replayFreeBytes));
         return opened;
 
-        async Task<TestDatabase> OpenAsync(IWriterObserver? observer)
+        async Task<TestDatabase> OpenAsync(IWriterObserver? observer, Func<long>? freeBytes)
         {
             TestDatabase database = await TestDatabase.OpenAsync(
-                options => options with { Disk = new MemoryDisk(), ForeignKeys = enforcesKeys, Observer = observer },
+                options =>
+                    options with
+                    {
+                        Disk = new MemoryDisk(),
+                        ForeignKeys = enforcesKeys,
+                        Observer = observer,
+                        FreeBytes = freeBytes,
+                    },
                 agrees: false
             );
             await database.AgreeAsync(database.Machine.Proposal);

@@ -75,6 +75,41 @@ public sealed class ReexecutionTests
             Encode($"INSERT INTO t VALUES (9, printf('%20000s%20000s', '{letter}', '')); DELETE FROM t WHERE id=9");
     }
 
+    [Theory]
+    [InlineData(true, false, 0)]
+    [InlineData(true, false, InsertedIds.ChangedTablesMax)]
+    [InlineData(false, true, 0)]
+    [InlineData(false, true, InsertedIds.ChangedTablesMax)]
+    public async Task A_write_with_row_changes_is_reproduced_whichever_disk_is_short_of_space(
+        bool isLeaderShort,
+        bool isReplayShort,
+        int otherTables
+    )
+    {
+        const long Plenty = 1L << 40;
+        long scarce = Plenty;
+        await using ObservedReplay replay = await ObservedReplay.OpenAsync(
+            [_history],
+            nodeFreeBytes: () => isLeaderShort ? scarce : Plenty,
+            replayFreeBytes: () => isReplayShort ? scarce : Plenty
+        );
+        await replay.SwitchAsync(1);
+        await replay.ExecuteAsync(Encode("CREATE TABLE t(v); INSERT INTO t VALUES (zeroblob(2000000))"), 2);
+        await replay.ExecuteAsync(SqlWire.EncodeChangeRetention(ChangeRetention.Default), 3);
+        string others = string.Concat(Enumerable.Range(0, otherTables).Select(static i => $"; CREATE TABLE u{i}(v)"));
+
+        // The 4 MiB above the reserve are too few for three copies of the deleted row.
+        scarce = 52 << 20;
+        Assert.Null(await replay.WriteAsync(Encoding.UTF8.GetBytes($"DELETE FROM t{others}"), 5));
+        bool isUnlisted = SqlEffects.Read(replay.Node.Leader.LastApplied.Effects.Span).HasUnlistedChanges();
+        await replay.ExecuteAsync(Encode("INSERT INTO t VALUES (1)"), 6);
+
+        Assert.Equal(isLeaderShort || otherTables > 0, isUnlisted);
+        Assert.Null(_history.Unobserved);
+        Assert.Equal(6UL, _history.LastEntry);
+        Assert.True(_history.OfWrite("t")!.HasDeletes);
+    }
+
     [Fact]
     public async Task A_command_that_the_leader_refused_is_not_executed()
     {
