@@ -16,8 +16,8 @@ public sealed class HealthPageTests
         IEnumerable<string> rows =
             from kind in HealthReport.Catalog
             orderby kind.Question
-            let remedy = Relink(kind.Remedy)
-            select $"| `{kind.Id}` | {Condition.KeyOf(kind.Question)} | {kind.Meaning} | {remedy} |\n";
+            let texts = Relink($"{kind.Meaning} | {kind.Remedy}")
+            select $"| `{kind.Id}` | {Condition.KeyOf(kind.Question)} | {texts} |\n";
         string expected = page[..page.IndexOf(Header, StringComparison.Ordinal)] + Header + string.Concat(rows);
         if (Environment.GetEnvironmentVariable("GRAFT_REWRITE") == "1" && page != expected)
         {
@@ -30,8 +30,7 @@ public sealed class HealthPageTests
     }
 
     // The catalog's links are relative to docs/operations.
-    private static string Relink(string remedy) =>
-        remedy
-            .Replace("](", "](../operations/", StringComparison.Ordinal)
+    private static string Relink(string text) =>
+        text.Replace("](", "](../operations/", StringComparison.Ordinal)
             .Replace("../operations/../", "../", StringComparison.Ordinal);
 }
