@@ -149,7 +149,7 @@ public sealed class RunTests
     [InlineData("/etc/graft/graft.yml", "status")]
     public void Run_reads_the_local_config_file_as_a_node_does(string first, params string[] typed)
     {
-        Terminal terminal = new TestTerminal().Terminal;
+        Terminal terminal = new TestTerminal { Variables = { ["GRAFT_CONFIG"] = "" } }.Terminal;
         SettingUse use = Settings.UseOf(GraftTree.Build(new Globals(), terminal).Parse(typed));
 
         Assert.Equal(first, ConfigFiles.Find(null, terminal, use).Paths[0]);
