@@ -24,7 +24,11 @@ public sealed class CallerSettingsTests
     {
         string assembly = typeof(CallerSettingsTests).Assembly.Location;
         string[] arguments = [assembly, "--filter-method", $"*{nameof(This_process_has_no_settings)}"];
-        var start = new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true };
+        var start = new ProcessStartInfo("dotnet", arguments)
+        {
+            RedirectStandardOutput = true,
+            UseShellExecute = false,
+        };
         Array.ForEach(Settings, name => start.Environment[name] = "1");
 
         using CancellationTokenSource limit = HangLimit.Start();

@@ -42,6 +42,8 @@ internal sealed class ShellClient(ProtocolClient.Target target) : ProtocolClient
     private readonly List<string> _script = [];
     private string _verb = "sql";
 
+    public override ValueTask DisposeAsync() => default;
+
     internal override Task ExecuteAsync(string sql)
     {
         _script.Add($"{sql};\n");

@@ -7,7 +7,7 @@ internal abstract class ProtocolClient : IAsyncDisposable
 {
     protected static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    public virtual ValueTask DisposeAsync() => default;
+    public abstract ValueTask DisposeAsync();
 
     internal static async Task<ProtocolClient> OpenAsync(
         Feature protocol,
