@@ -87,7 +87,7 @@ internal static class ClusterBackup
             }
             catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
             {
-                if (await ExistsAsync(database))
+                if (await MayExistAsync(database))
                 {
                     directory.Expect(database.Name, database.MaxBytes);
                     omitted.Add($"{database.Name}: {Describe(failed)}");
@@ -95,17 +95,14 @@ internal static class ClusterBackup
             }
         }
 
-        async Task<bool> ExistsAsync(DatabaseInfo database) =>
-            (await DatabaseCalls.ListAsync(run, cancellation, isStale)).Any(each =>
-                each.Id == database.Id && each.Phase != DatabasePhase.Dropping
-            );
-
         // An unreachable cluster must not discard a file that is already downloaded.
         async Task<bool> MayExistAsync(DatabaseInfo database)
         {
             try
             {
-                return await ExistsAsync(database);
+                return (await DatabaseCalls.ListAsync(run, cancellation, isStale)).Any(each =>
+                    each.Id == database.Id && each.Phase != DatabasePhase.Dropping
+                );
             }
             catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
             {

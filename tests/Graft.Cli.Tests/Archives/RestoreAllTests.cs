@@ -280,6 +280,45 @@ public sealed class RestoreAllTests : IDisposable
         Assert.Equal(["shop", "default"], RestoreItem.ReadDirectory(Saved, null).Select(static each => each.Name));
     }
 
+    [Fact]
+    public async Task A_backup_keeps_its_files_if_the_cluster_is_lost_halfway()
+    {
+        await using GraftServer server = await StartAsync("node");
+        await RunAsync("database", "create", "shop");
+        await RunAsync("database", "create", "zoo");
+        var clock = new AcceleratingClock();
+        var backup = new TestTerminal
+        {
+            Time = clock,
+            Simulated = new(Client.ClientSeams.OfMachine() with { Time = clock }, static () =>
+                new SocketsHttpHandler()
+            ),
+        };
+
+        // The command asks for the settings of shop after it has downloaded that database.
+        Terminal failing = backup.Terminal with
+        {
+            Opened = opened =>
+            {
+                if (opened is CallConnection { Server.Group: { } group } && GroupNames.IsAssigned(group))
+                {
+#pragma warning disable VSTHRD002 // The callback is synchronous, and the command must not continue yet.
+                    server.DisposeAsync().AsTask().GetAwaiter().GetResult();
+#pragma warning restore VSTHRD002
+                    clock.Accelerate();
+                }
+            },
+        };
+
+        int code = await GraftProgram.RunAsync(["backup", Saved, "--all", .. Login()], failing);
+
+        Assert.True(code == (int)FailureCode.Incomplete, backup.Error);
+        Assert.Equal(
+            ["default.db", "shop.db"],
+            Directory.GetFiles(Saved, "*.db").Select(Path.GetFileName).Order(StringComparer.Ordinal)
+        );
+    }
+
     private static List<string> SettingsOf(GraftServer server) =>
         [
             .. server
