@@ -40,7 +40,7 @@ internal sealed class DirectAppender : IDisposable
             return;
         }
 
-        _buffer = _buffer.IsEmpty ? AllocateAligned() : _buffer;
+        _buffer = _buffer.IsEmpty ? Allocate(ChunkBytes, BlockBytes) : _buffer;
         try
         {
             // A device with larger blocks rejects the alignment. Find out now, because a failed write is fatal.
@@ -83,10 +83,11 @@ internal sealed class DirectAppender : IDisposable
         _file = null;
     }
 
-    private static Memory<byte> AllocateAligned()
+    /// <summary>Allocates pinned, uninitialized memory. The alignment must be a power of two.</summary>
+    internal static Memory<byte> Allocate(int length, int alignment)
     {
-        byte[] bytes = GC.AllocateUninitializedArray<byte>(ChunkBytes + BlockBytes, pinned: true);
+        byte[] bytes = GC.AllocateUninitializedArray<byte>(length + alignment, pinned: true);
         long address = Marshal.UnsafeAddrOfPinnedArrayElement(bytes, 0);
-        return bytes.AsMemory((int)(-address & (BlockBytes - 1)), ChunkBytes);
+        return bytes.AsMemory((int)(-address & (alignment - 1)), length);
     }
 }

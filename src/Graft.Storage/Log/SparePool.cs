@@ -24,11 +24,13 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
 
     private const string Prefix = TrackedFiles.SparePrefix;
 
-    // Never modified, so all logs in the process share it.
-    private static readonly byte[] Zeros = GC.AllocateArray<byte>(WriteBytesMax, pinned: true);
+    // Never modified, so all logs in the process share them.
+    private static readonly ReadOnlyMemory<byte> Zeros = AllocateZeros();
+    private static readonly ReadOnlyMemory<byte>[] ZeroStep = [.. Enumerable.Repeat(Zeros, Step / WriteBytesMax)];
 
     private readonly Queue<string> _ready = new();
     private (string Path, IDiskFile File, long Zeroed)? _growing;
+    private bool _isDirect;
     private ulong _nextName = 1;
 
     // Initially true, because a rename by an earlier process may not be durable yet.
@@ -220,19 +222,35 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
         return file.Length;
     }
 
+    // The alignment suits direct I/O on every device, because Linux supports no larger logical blocks
+    // (include/linux/blkdev.h: BLK_MAX_BLOCK_SIZE).
+    private static Memory<byte> AllocateZeros()
+    {
+        Memory<byte> zeros = DirectAppender.Allocate(WriteBytesMax, alignment: WriteBytesMax);
+        zeros.Span.Clear();
+        return zeros;
+    }
+
     private void Grow()
     {
         if (_growing is null)
         {
             string path = NextName();
-            _growing = (path, disk.Open(path, DiskAccess.Create), 0);
+            _growing = (path, Create(path), 0);
         }
 
         (string name, IDiskFile file, long zeroed) = _growing.Value;
         int count = (int)Math.Min(Step, segmentBytes - zeroed);
-        for (int at = 0; at < count; at += WriteBytesMax)
+        if (_isDirect)
         {
-            file.Write(Zeros.AsSpan(0, Math.Min(WriteBytesMax, count - at)), zeroed + at);
+            file.Write(ZeroStep.AsSpan(0, count / WriteBytesMax), zeroed);
+        }
+        else
+        {
+            for (int at = 0; at < count; at += WriteBytesMax)
+            {
+                file.Write(Zeros.Span[..Math.Min(WriteBytesMax, count - at)], zeroed + at);
+            }
         }
 
         if (zeroed + count < segmentBytes)
@@ -247,6 +265,20 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
         file.Dispose();
         _growing = null;
         _ready.Enqueue(name);
+    }
+
+    // Where the log writes with direct I/O, zeros in the page cache would be copied there only to be discarded.
+    private IDiskFile Create(string path)
+    {
+        IDiskFile created = disk.Open(path, DiskAccess.Create);
+        IDiskFile? direct = segmentBytes % WriteBytesMax == 0 ? (disk as FileDisk)?.TryOpenDirect(path) : null;
+        _isDirect = direct is not null;
+        if (_isDirect)
+        {
+            created.Dispose();
+        }
+
+        return direct ?? created;
     }
 
     private void Abandon()

@@ -44,6 +44,44 @@ public sealed class FileSegmentTests : IDisposable
         Assert.All(_calls.Opened, static handle => Assert.True(handle.IsClosed));
     }
 
+    [Theory]
+    [InlineData((2 << 20) + (64 << 10), 3)]
+    [InlineData((2 << 20) + (4 << 10), 33)]
+    public void A_spare_is_zeroed_directly_if_its_size_suits_every_device(int bytes, int writes)
+    {
+        var spares = new SparePool(CreateLogDisk(_calls), "log", bytes);
+
+        Assert.True(spares.TryMake());
+
+        Assert.Equal(writes, _calls.Made.Count(static call => call == nameof(_calls.Write)));
+        Assert.Equal(new byte[bytes], File.ReadAllBytes(Assert.Single(Directory.GetFiles(_directory["log"]))));
+        Assert.All(_calls.Opened, static handle => Assert.True(handle.IsClosed));
+    }
+
+    [Fact]
+    public void The_real_disk_accepts_the_alignment_of_a_spare()
+    {
+        var spares = new SparePool(CreateLogDisk(SystemCalls.Current), "log", 3 << 19);
+
+        Assert.True(spares.TryMake());
+
+        Assert.Equal(new byte[3 << 19], File.ReadAllBytes(Assert.Single(Directory.GetFiles(_directory["log"]))));
+    }
+
+    [Fact]
+    public void A_spare_whose_direct_write_finds_the_disk_full_is_deleted()
+    {
+        var spares = new SparePool(CreateLogDisk(_calls), "log", 2 << 20);
+        Assert.True(spares.Prepare(wanted: 1));
+        _calls.Fail(nameof(_calls.Write), FaultyCalls.ENOSPC);
+
+        Assert.False(spares.TryMake());
+
+        Assert.True(spares.IsFull);
+        Assert.Empty(Directory.GetFiles(_directory["log"]));
+        Assert.All(_calls.Opened, static handle => Assert.True(handle.IsClosed));
+    }
+
     [Fact]
     public void Segments_that_a_compaction_retires_are_reused_instead_of_zeroing_new_ones()
     {
@@ -57,5 +95,11 @@ public sealed class FileSegmentTests : IDisposable
         log.Append(G, term: 1, first: 251, last: 251);
 
         Assert.Equal(3 + 8, disk.ListFiles("log").Count(SparePool.IsSpare));
+    }
+
+    private FileDisk CreateLogDisk(ISystemCalls calls)
+    {
+        Directory.CreateDirectory(_directory["log"]);
+        return new FileDisk(_directory.Path, calls);
     }
 }
