@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Storage;
 
 // A writer for the "real-faults" tests, which run it where system calls fail: under strace, on a full file system, or
@@ -9,6 +10,7 @@ using Graft.Storage;
 //   count DIRECTORY SIZE          prints the number of consecutive intact records
 //   names DIRECTORY               creates two files and syncs the directory after each
 //   fill DIRECTORY                appends until the disk is full, deletes the file "filler", and appends again
+//   fill-log DIRECTORY            does the same with a write-ahead log and an existing "filler"
 //   self-test DIRECTORY           prints the result of the self-test
 
 string mode = args[0];
@@ -46,6 +48,10 @@ switch (mode)
 
     case "fill":
         Fill();
+        break;
+
+    case "fill-log":
+        FillLog();
         break;
 
     case "self-test":
@@ -145,6 +151,49 @@ void Fill()
     disk.Delete("filler");
     Try("write after space was freed", () => file.Write(record.AsSpan(0, 4096), end));
     Try("flush after space was freed", file.Flush);
+}
+
+void FillLog()
+{
+    var options = new LogOptions
+    {
+        Cluster = new ClusterId(1),
+        Node = new NodeId(1),
+        Salt = 1,
+        SegmentBytes = 2 << 20,
+    };
+    using var log = WriteAheadLog.Open(disk, options);
+    byte[] payload = new byte[64 * 1024];
+    ulong index = 1;
+
+    // The limit is far larger than any file system that this test uses.
+    while (index < 1024 && TryAppend())
+    {
+        index++;
+    }
+
+    FileInfo[] files = new DirectoryInfo(Path.Join(args[1], "log")).GetFiles();
+    int incomplete = files.Count(file => file.Length != options.SegmentBytes);
+    Console.WriteLine(index < 1024 ? $"full, with {incomplete} incomplete files" : "never full");
+    disk.Delete("filler");
+    Console.WriteLine($"write after space was freed: {(TryAppend() ? "succeeded" : "refused")}");
+
+    bool TryAppend()
+    {
+        while (log.Maintain()) { }
+
+        var write = new LogWrite();
+        write.Begin(new GroupId(1));
+        write.HardState = new HardState(new Term(1), null, LogIndex.Zero);
+        write.Add(StoredEntry.Born(EntryId.Of(1, index), EntryKind.Command, payload));
+        if (log.Stage(write) != StageOutcome.Staged)
+        {
+            return false;
+        }
+
+        log.Write();
+        return log.Flush().Covers(write);
+    }
 }
 
 static void Try(string what, Action action)

@@ -100,6 +100,9 @@ internal sealed class SparePool(IDisk disk, string directory, long segmentBytes)
         }
     }
 
+    /// <summary>Closes the incomplete spare, if any. The next process deletes it.</summary>
+    internal void Close() => _growing?.File.Dispose();
+
     internal static bool IsSpare(string name) => name.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <summary>Zeroes one chunk of the next spare, if fewer than the wanted number are ready.</summary>

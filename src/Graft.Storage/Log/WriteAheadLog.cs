@@ -203,6 +203,7 @@ public sealed partial class WriteAheadLog : IDisposable
             }
 
             _direct.Dispose();
+            _spares.Close();
             _segments.Clear();
             _active = null;
         }

@@ -277,6 +277,8 @@ public sealed class BatchWriter
                 _toPrepare = 0;
                 return;
             }
+
+            _options.Watch?.Stepped?.Invoke();
         }
     }
 

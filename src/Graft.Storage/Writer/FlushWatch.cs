@@ -16,6 +16,9 @@ public sealed class FlushWatch(TimeProvider time)
     /// <summary>Called synchronously on the flushing thread after each flush.</summary>
     public Action<FlushReport>? Told { get; set; }
 
+    /// <summary>Called on the flushing thread after each step of maintenance that delays the next batch.</summary>
+    internal Action? Stepped { get; init; }
+
     /// <summary>The duration of the last flush, including its write; null before the first.</summary>
     public TimeSpan? Last => Interlocked.Read(ref _lastTicks) is >= 0 and long ticks ? new TimeSpan(ticks) : null;
 

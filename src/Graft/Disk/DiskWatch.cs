@@ -32,7 +32,7 @@ internal sealed class DiskWatch(
     private volatile PendingReads? _hung;
     private volatile string? _error;
     private volatile bool _hasFlushed;
-    private long _flushedAt = clock.Now.Ticks;
+    private long _progressAt = clock.Now.Ticks;
     private Instant _measuredAt = clock.Now;
     private int _nextLatency;
     private int _loads;
@@ -65,18 +65,20 @@ internal sealed class DiskWatch(
             : _hung is { HasEarlier: true } ? _readPeriod.AgeAt(now).Ticks
             : 0;
         long allowance = flushes.PendingBytes / BytesPerSecondMin * TimeSpan.TicksPerSecond;
-        return new TimeSpan(Math.Max(read, Math.Min(write, now.Ticks - Volatile.Read(ref _flushedAt)) - allowance));
+        return new TimeSpan(Math.Max(read, Math.Min(write, now.Ticks - Volatile.Read(ref _progressAt)) - allowance));
     }
+
+    /// <summary>Records that the log's writer isn't stuck, even if writes are waiting for it.</summary>
+    internal void RecordProgress() => Volatile.Write(ref _progressAt, clock.Now.Ticks);
 
     internal void RecordFlush(FlushReport flush)
     {
         (TimeSpan elapsed, long bytes, _, _) = flush;
-        Instant now = clock.Now;
-        Volatile.Write(ref _flushedAt, now.Ticks);
+        RecordProgress();
         _hasFlushed = true;
         if (bytes <= SmallWriteBytesMax)
         {
-            RecordLatency(elapsed, now);
+            RecordLatency(elapsed, clock.Now);
         }
     }
 

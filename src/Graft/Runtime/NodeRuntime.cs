@@ -47,7 +47,7 @@ internal sealed partial class NodeRuntime : INodeFailure
         _random = new SeededRandom(seams.Seed);
         Scheduler = new NodeScheduler(seams.Context);
         Clock = new NodeClock(seams.Time);
-        Flushes = new FlushWatch(seams.Time) { Told = OnFlushed };
+        Flushes = new FlushWatch(seams.Time) { Told = OnFlushed, Stepped = OnLogStepped };
         Fitness = new NodeFitness(this);
         Meters = new NodeMeters(identity.Node, seams.Meters);
         NodeGauges.AddTo(Meters, AllGroups);
@@ -582,6 +582,8 @@ internal sealed partial class NodeRuntime : INodeFailure
                     + "be read. Restart the node to detect the lost entries and fetch them from the other members."
             )
         );
+
+    private void OnLogStepped() => Fitness.Disk.RecordProgress();
 
     private void OnFlushed(FlushReport flush)
     {

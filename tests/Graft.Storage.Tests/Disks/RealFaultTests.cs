@@ -109,6 +109,22 @@ public sealed class RealFaultTests : IDisposable
         );
     }
 
+    // Unlike tmpfs, ext4 gets direct writes.
+    [Fact]
+    public async Task A_log_that_fills_ext4_refuses_writes_until_space_is_freed()
+    {
+        string[] lines = await Probe.RunMountingAsync(
+            _directory.Path,
+            """
+            mkdir device && truncate -s 32m image && mkfs.ext4 -q -F -m 0 -b 4096 image || exit 77
+            mount -o loop image device && mkdir device/data && head -c 9000000 /dev/zero >device/data/filler || exit 77
+            exec "$@" fill-log device/data
+            """
+        );
+
+        Assert.Equal(["full, with 0 incomplete files", "write after space was freed: succeeded"], lines);
+    }
+
     // The file system has 64 MB, backed by only 8 MB of memory. Writes to the page cache succeed, and only the fsync
     // reports the loss. With a journal, the journal itself may be lost.
     [Theory]

@@ -6,6 +6,8 @@ namespace Graft.Storage.Tests.Log;
 /// <summary>Tests how the log writes and reuses its segments on a real disk.</summary>
 public sealed class FileSegmentTests : IDisposable
 {
+    private static readonly LogOptions LargeSegments = Options with { SegmentBytes = 8 << 20, CacheBytes = 16 << 20 };
+
     private readonly TemporaryDirectory _directory = new();
     private readonly FaultyCalls _calls = new() { HasDirectHandles = true };
 
@@ -80,6 +82,36 @@ public sealed class FileSegmentTests : IDisposable
         Assert.True(spares.IsFull);
         Assert.Empty(Directory.GetFiles(_directory["log"]));
         Assert.All(_calls.Opened, static handle => Assert.True(handle.IsClosed));
+    }
+
+    [Fact]
+    public void A_log_that_closes_while_it_zeroes_a_spare_leaves_no_file_open()
+    {
+        using (var log = WriteAheadLog.Open(new FileDisk(_directory.Path, _calls), LargeSegments))
+        {
+            Assert.True(log.Maintain());
+        }
+
+        Assert.All(_calls.Opened, static handle => Assert.True(handle.IsClosed));
+    }
+
+    [Fact]
+    public void Each_step_of_zeroing_between_two_batches_counts_as_progress()
+    {
+        int steps = 0;
+        var options = new LogWriterOptions { Watch = new FlushWatch(TimeProvider.System) { Stepped = () => steps++ } };
+        var writer = new BatchWriter(WriteAheadLog.Open(new MemoryDisk(), LargeSegments), options, TimeProvider.System);
+        var write = new LogWrite();
+        write.Begin(G);
+        write.Add(Entry(1, 1, size: 1 << 20));
+        writer.Submit(write, new Writer.Told());
+        Assert.True(writer.Write());
+        writer.Flush();
+
+        writer.KeepReady();
+
+        Assert.Equal(2, steps);
+        writer.Close();
     }
 
     [Fact]
