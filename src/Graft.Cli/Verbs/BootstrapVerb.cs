@@ -9,6 +9,9 @@ internal static class BootstrapVerb
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
+    // A node closes its connections when it creates the cluster, so a shorter connection failure isn't reported.
+    private static readonly TimeSpan FailureGrace = TimeSpan.FromSeconds(2);
+
     // On a non-loopback address, a node listens for existing members before bootstrapping (FoundingWatch). That wait
     // alone exceeds the usual command timeout.
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
@@ -40,10 +43,22 @@ internal static class BootstrapVerb
         TimeSpan timeout = run.OutageTimeout == run.Timeout ? run.Timeout : DefaultTimeout;
         string lastReason = "";
         bool wasRequested = false;
+        long responded = began;
         while (true)
         {
-            (ClusterId? found, bool isRequested, string reason) = await TryAsync(run, cancellation);
-            wasRequested |= isRequested;
+            (ClusterId? found, bool isQuiet) = (null, false);
+            string reason;
+            try
+            {
+                (found, bool isRequested, reason) = await TryAsync(run, cancellation);
+                wasRequested |= isRequested;
+                responded = run.Terminal.Time.GetTimestamp();
+            }
+            catch (IOException failure)
+            {
+                (reason, isQuiet) = (failure.Message, run.Terminal.Time.GetElapsedTime(responded) < FailureGrace);
+            }
+
             if (found is { } cluster)
             {
                 await ReportAsync(run, cluster, wasRequested);
@@ -75,7 +90,7 @@ internal static class BootstrapVerb
                 );
             }
 
-            if (reason != lastReason)
+            if (reason != lastReason && !isQuiet)
             {
                 lastReason = reason;
                 run.Inform($"waiting: {reason}");
@@ -131,10 +146,6 @@ internal static class BootstrapVerb
         {
             return await RequestBootstrapAsync(run, cancellation);
         }
-        catch (IOException failure)
-        {
-            return (null, false, failure.Message);
-        }
     }
 
     // A node remembers the bootstrap request only until the node joins a cluster or restarts, so resend the request on
@@ -144,36 +155,29 @@ internal static class BootstrapVerb
         CancellationToken cancellation
     )
     {
-        try
+        await using CallConnection connection = await OpenAsync(run, WaitingCall.Expected, cancellation);
+        byte[] call = new WaitingCall(ShallFound: true, run.Seeds.Addresses).Encode();
+        CallReply reply = await connection.CallAsync(
+            CallMethod.Wait,
+            GraftNode.DefaultGroup,
+            call,
+            CallTimeout,
+            cancellation
+        );
+        if (reply.Status == ReplyStatus.Rejected)
         {
-            await using CallConnection connection = await OpenAsync(run, WaitingCall.Expected, cancellation);
-            byte[] call = new WaitingCall(ShallFound: true, run.Seeds.Addresses).Encode();
-            CallReply reply = await connection.CallAsync(
-                CallMethod.Wait,
-                GraftNode.DefaultGroup,
-                call,
-                CallTimeout,
-                cancellation
+            throw new FailureException(
+                new Failure(FailureCode.Refused, $"{run.Seeds.First} is a witness, which can't create a cluster")
+                {
+                    Facts = ["list a node that stores data first in -c"],
+                    Outcome = Outcome.NotApplied,
+                }
             );
-            if (reply.Status == ReplyStatus.Rejected)
-            {
-                throw new FailureException(
-                    new Failure(FailureCode.Refused, $"{run.Seeds.First} is a witness, which can't create a cluster")
-                    {
-                        Facts = ["list a node that stores data first in -c"],
-                        Outcome = Outcome.NotApplied,
-                    }
-                );
-            }
+        }
 
-            return WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting)
-                ? (null, true, waiting.Reason)
-                : (null, false, $"{run.Seeds.First} sent an unrecognized response to the bootstrap request.");
-        }
-        catch (IOException failure)
-        {
-            return (null, false, failure.Message);
-        }
+        return WaitingReply.TryRead(reply.Body.Span, out WaitingReply waiting)
+            ? (null, true, waiting.Reason)
+            : (null, false, $"{run.Seeds.First} sent an unrecognized response to the bootstrap request.");
     }
 
     private static ValueTask<CallConnection> OpenAsync(
