@@ -27,6 +27,19 @@ public sealed class ForceRemoveTests : IDisposable
     }
 
     [Fact]
+    public async Task The_plan_shows_each_node_by_its_name_or_else_its_address()
+    {
+        string[] lost = CreateSurvivors();
+        (NodeId a, NodeId b) = (Inspect("a")[0].Node, Inspect("b")[0].Node);
+
+        string plan = (await new TestTerminal().ExpectAsync(0, [.. Command([]), "--dry-run"])).Out;
+
+        Assert.StartsWith($"plan: make node-a ({a}) the only voter", plan, StringComparison.Ordinal);
+        Assert.Contains($"recovered from node-b ({b})", plan, StringComparison.Ordinal);
+        Assert.Contains($"lost: d:4001 ({lost[1]}), node-c ({lost[0]})\n", plan, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Doctor_reports_an_outdated_directory_until_it_is_recovered()
     {
         string[] lost = CreateSurvivors();
@@ -88,7 +101,11 @@ public sealed class ForceRemoveTests : IDisposable
 
         TestTerminal graft = await new TestTerminal().ExpectAsync(0, Command(lost));
 
-        Assert.Contains($"group g2: recovered from {plan.Sources[1].Node}", graft.Out, StringComparison.Ordinal);
+        Assert.Contains(
+            $"group g2: recovered from {plan.LabelOf(plan.Sources[1].Node)}",
+            graft.Out,
+            StringComparison.Ordinal
+        );
         Assert.Single(Inspect("a").Concat(Inspect("b")).Select(static state => state.Epoch).Distinct());
     }
 
@@ -173,7 +190,11 @@ public sealed class ForceRemoveTests : IDisposable
         MemoryCluster.Play(async world =>
         {
             world.Others = static (_, _) => new TestMachine();
-            world.Configure = static (_, options) => options.Groups.Add(ProgramNode.Pages);
+            world.Configure = static (name, options) =>
+            {
+                options.Groups.Add(ProgramNode.Pages);
+                options.Name = name == "d" ? null : $"node-{name}";
+            };
             await world.StartThreeAsync();
             await world.StartAsync("d", "a");
             await world.World.DelayAsync(TimeSpan.FromSeconds(5));

@@ -108,8 +108,8 @@ internal static class ForceRemove
             await run.Terminal.Out.WriteAsync(
                 run.IsJson
                     ? JsonText.OfKind("Recovered", json => WriteJson(json, recovery, directories, archive))
-                    : $"recovered: {voter.State.Node} is the only voter, and will become the leader when "
-                        + $"started\n{DescribeGroups(recovery, directories)}{archiveLines}"
+                    : $"recovered: {recovery.LabelOf(voter.State.Node)} is the only voter, and will become the "
+                        + $"leader when started\n{DescribeGroups(recovery, directories)}{archiveLines}"
                         + $"next: start the node in {directories[voter.Disk]} as "
                         + $"before{(directories.Length > 1 ? ", then the other survivors" : "")}\n      a lost node "
                         + "that comes back will be rejected: delete its data, and start it as a new node\n"
@@ -241,19 +241,18 @@ internal static class ForceRemove
 
     private static string Describe(RecoveryPlan recovery, string[] directories)
     {
-        (RecoveryPlan.Copy[] survivors, ImmutableArray<NodeId> lostIds) = (
-            recovery.Groups[0].Ranked,
-            recovery.LostMembers
-        );
+        RecoveryPlan.Copy[] survivors = recovery.Groups[0].Ranked;
         SurvivorState best = survivors[0].State;
-        var text = new StringBuilder($"plan: make {best.Node} the only voter of cluster {best.Cluster}\n");
+        var text = new StringBuilder(
+            $"plan: make {recovery.LabelOf(best.Node)} the only voter of cluster {best.Cluster}\n"
+        );
         text.Append(
             TextTable.Of(
                 ["  survivor", "directory", ">last entry", ">term", ">known committed"],
                 survivors.Select(each =>
                     (IReadOnlyList<string>)
                         [
-                            $"  {each.State.Node}",
+                            $"  {recovery.LabelOf(each.State.Node)}",
                             directories[each.Disk],
                             Words.Number(each.State.Last.Index.Value),
                             each.State.Last.Term.Value.ToString(CultureInfo.InvariantCulture),
@@ -264,11 +263,12 @@ internal static class ForceRemove
         );
         foreach (RecoveryPlan.Copy each in survivors.Where(static each => each.State.WhyNot is not null))
         {
-            text.Append($"  note: {each.State.Node}: {each.State.WhyNot}\n");
+            text.Append($"  note: {recovery.LabelOf(each.State.Node)}: {each.State.WhyNot}\n");
         }
 
         text.Append(DescribeGroups(recovery, directories));
-        text.Append($"  lost: {(lostIds.IsEmpty ? "none" : string.Join(", ", lostIds))}\n");
+        IEnumerable<string> lost = recovery.LostMembers.Select(recovery.LabelOf).Order(StringComparer.Ordinal);
+        text.Append($"  lost: {string.Join(", ", lost.DefaultIfEmpty("none"))}\n");
         text.Append("  any writes that only the lost members had will be lost\n");
         return text.ToString();
     }
@@ -286,7 +286,7 @@ internal static class ForceRemove
         if (FindApplication(recovery, directories) is { } pages)
         {
             lines.Add(
-                $"the application's databases are recovered from {pages.Node}: last entry "
+                $"the application's databases are recovered from {recovery.LabelOf(pages.Node)}: last entry "
                     + $"{Words.Number(pages.Last.Index.Value)}, term {Words.Number(pages.Last.Term.Value)}"
             );
         }
@@ -295,7 +295,7 @@ internal static class ForceRemove
             lines.AddRange(
                 from source in recovery.Sources.Skip(1)
                 group source.Group by source.Node into groups
-                select $"{Name(recovery, [.. groups])}: recovered from {groups.Key}"
+                select $"{Name(recovery, [.. groups])}: recovered from {recovery.LabelOf(groups.Key)}"
             );
         }
 
@@ -303,14 +303,14 @@ internal static class ForceRemove
             from source in recovery.Sources.Skip(1)
             where source.WhyNot is not null
             group source.Group by (source.Node, source.WhyNot) into groups
-            select $"note: {groups.Key.Node} in {Name(recovery, [.. groups])}: {groups.Key.WhyNot}"
+            select $"note: {recovery.LabelOf(groups.Key.Node)} in {Name(recovery, [.. groups])}: {groups.Key.WhyNot}"
         );
         lines.AddRange(
             from each in recovery.Groups
             from copy in each.Members.Except(each.Followers)
             group each.Id by copy.State.Node into groups
-            select $"note: {groups.Key} is ahead in {Name(recovery, [.. groups])} and can't rejoin: "
-                + "replace it with a new node"
+            select $"note: {recovery.LabelOf(groups.Key)} is ahead in {Name(recovery, [.. groups])} and "
+                + "can't rejoin: replace it with a new node"
         );
         if (!recovery.UnregisteredGroups.IsEmpty)
         {

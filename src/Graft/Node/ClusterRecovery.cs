@@ -225,12 +225,12 @@ public static class ClusterRecovery
         foreach (RecoveredGroup group in log.Recovery.Groups)
         {
             var own = Survivor.Of(identity, group, snapshots);
-            GroupRegistry? registry =
+            SystemState? system =
                 group.Id == GroupRegistry.First && !own.IsWitness
                     ? StoredGroups.Read(log, snapshots, own.Restore.State)
                     : null;
             long bytes = RecoverySpace.EstimateStateBytes(group, own.Restore.State.Snapshot);
-            copies.Add(new RecoveryPlan.Copy(position, own.State, own.IsWitness, registry, bytes));
+            copies.Add(new RecoveryPlan.Copy(position, own.State, own.IsWitness, system, bytes));
         }
 
         log.Close();

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft;
@@ -26,7 +27,7 @@ public sealed class RecoveryPlan
                 .OrderBy(static group => (group.Key != GroupRegistry.First, group.Key))
                 .Select(Rank),
         ];
-        GroupRegistry registry = all[0].Source.Registry ?? new GroupRegistry();
+        GroupRegistry registry = all[0].Source.System?.Groups ?? new GroupRegistry();
         Names = registry.Names;
 
         // A lagging survivor may still have a deleted group, and a witness has no data to recover.
@@ -103,6 +104,15 @@ public sealed class RecoveryPlan
         {
             write();
         }
+    }
+
+    /// <summary>Returns a node's ID for a message, after its name or else its address, if one is known.</summary>
+    internal string LabelOf(NodeId node)
+    {
+        (string name, string address) = NodeAddress.Divide(
+            Groups[0].Source.System?.Addresses.Addresses.GetValueOrDefault(node) ?? ""
+        );
+        return address.Length == 0 ? $"{node}" : $"{(name.Length > 0 ? name : address)} ({node})";
     }
 
     /// <summary>Checks all groups, and returns the writes to perform in order, each with its survivor.</summary>
@@ -185,8 +195,8 @@ public sealed class RecoveryPlan
         if (!LostGroups.IsEmpty && !acceptsLoss)
         {
             throw new RecoveryRefusedException(
-                $"No survivor has the data of {MemberText.Groups(LostGroups)}. Add a survivor that has, or accept "
-                    + "the data loss to recover the other groups."
+                $"No survivor has the data of {MemberText.Groups(LostGroups, id => Names.Find(id)?.Name)}. Add a "
+                    + "survivor that has, or accept the data loss to recover the other groups."
             );
         }
     }
@@ -203,9 +213,9 @@ public sealed class RecoveryPlan
     /// <param name="Disk">The survivor's position in the list of survivors.</param>
     /// <param name="State">The state of the copy.</param>
     /// <param name="IsWitness">Whether the log has no payloads.</param>
-    /// <param name="Registry">For a full copy of the default group, the groups that it lists.</param>
+    /// <param name="System">For a full copy of the default group, the groups and addresses that it lists.</param>
     /// <param name="StateBytes">The estimated size of a new snapshot.</param>
-    internal sealed record Copy(int Disk, SurvivorState State, bool IsWitness, GroupRegistry? Registry, long StateBytes)
+    internal sealed record Copy(int Disk, SurvivorState State, bool IsWitness, SystemState? System, long StateBytes)
     {
         internal bool HasData => !IsWitness && !State.Membership.Members.IsEmpty;
     }

@@ -3,11 +3,11 @@ using Graft.Storage;
 
 namespace Graft;
 
-/// <summary>Reads the list of a cluster's groups from a stopped node, without running a state machine.</summary>
+/// <summary>Reads a cluster's groups and addresses from a stopped node, without running a state machine.</summary>
 internal static class StoredGroups
 {
     /// <summary>Replays the default group's whole log, all of which a recovery from this node commits.</summary>
-    internal static GroupRegistry Read(WriteAheadLog log, SnapshotStore snapshots, RestoredState stored)
+    internal static SystemState Read(WriteAheadLog log, SnapshotStore snapshots, RestoredState stored)
     {
         var state = new SystemState();
         if (stored.Snapshot is { } snapshot)
@@ -38,10 +38,14 @@ internal static class StoredGroups
                 )
                 {
                     state.Groups.Replay(envelope, command.Span);
+                    if (envelope.Form == WriteForm.Announce)
+                    {
+                        state.Addresses.TryRecord(command.Span, out _, out _);
+                    }
                 }
             }
         }
 
-        return state.Groups;
+        return state;
     }
 }
