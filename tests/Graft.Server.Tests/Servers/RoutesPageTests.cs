@@ -59,6 +59,21 @@ public sealed class RoutesPageTests
         Assert.Empty(from each in Operations where !sections.Contains(each.Tag) select each.Name);
     }
 
+    [Fact]
+    public void Every_header_that_a_route_sets_by_name_is_documented()
+    {
+        string document = _document.ToJsonString();
+        string[] headers =
+        [
+            .. from file in Directory.GetFiles(Path.Combine(SourceTree.Root, "src", "Graft.Server", "Api"), "*.cs")
+            from call in File.ReadAllText(file).Split("SetHeader(\"X-Graft-").Skip(1)
+            select $"X-Graft-{call.Split('"')[0]}",
+        ];
+
+        Assert.NotEmpty(headers);
+        Assert.All(headers, header => Assert.Contains(header, document, StringComparison.Ordinal));
+    }
+
     private static string Permission(string? name) =>
         name switch
         {
