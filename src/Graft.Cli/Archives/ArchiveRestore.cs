@@ -78,7 +78,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
                     json.WriteString("file", path);
                     json.WriteNumber("bytes", restored.Database.Bytes);
                     json.WriteNumber("tables", restored.Database.Tables.Count);
-                    json.WriteNumber("rows", restored.Database.Rows);
+                    restored.Database.WriteSummary(json);
                     restored.WriteTotals(json);
                     json.WriteString("cluster", restored.Source.Cluster.ToString());
                     json.WriteNumber("entry", restored.Last.Value);

@@ -135,7 +135,7 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
 
         try
         {
-            LocalDatabase.Check(path, library, checksOrder: extensions is not { ReplacesCollation: true });
+            LocalDatabase.Check(path, library, lacksCollation: (extensions ?? ExtensionList.None).ReplacesCollation);
         }
         catch (FailureException failed)
         {

@@ -122,7 +122,7 @@ internal sealed record RestoredDatabase(
         string path = scratch.PathOf("restored.db");
         await CopyAsync(replay, path, cancellation);
         ExtensionSet extensions = ((SqliteStateMachine)replay.Machine).Extensions;
-        return LocalDatabase.Check(path, run.SqliteLibrary, false, extensions, extensions.MissingCollations.Count == 0);
+        return LocalDatabase.Check(path, run.SqliteLibrary, false, extensions, extensions.LacksCollation);
     }
 
     /// <summary>Adds the numbers of an application's databases and files to a JSON object.</summary>

@@ -90,13 +90,15 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             LocalDatabase database =
                 application is not null
                     ? LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt)
-                : headers.Contains("X-Graft-Replaced-Collation")
+                : headers.TryGetValues("X-Graft-Replaced-Collation", out values)
                     ? LocalDatabase.Check(
                         partial,
                         run.SqliteLibrary,
                         false,
                         extensions,
-                        checksOrder: extensions is not null
+                        lacksCollation: extensions is not null ? false
+                            : values.Contains("true", StringComparer.Ordinal) ? true
+                            : null
                     )
                 : LocalDatabase.Check(partial, run.SqliteLibrary);
             EncryptedFile? encrypted = await output.PlaceAsync(partial, BackupContent.File, cancellation);

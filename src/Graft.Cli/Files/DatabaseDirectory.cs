@@ -228,7 +228,7 @@ internal sealed class DatabaseDirectory : IDisposable
                 json.WriteString("name", name);
                 json.WriteString("file", file.Path);
                 json.WriteNumber("bytes", file.Bytes);
-                json.WriteNumber("rows", file.Rows);
+                file.WriteSummary(json);
                 json.WriteNumber("index", index);
                 json.WriteEndObject();
             }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -37,6 +38,16 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
         ?? $"{Words.Count(Tables.Count, "table")}, {Words.Count(Rows, "row")}, {Words.Bytes(Bytes)}"
             + (IsOrderUnchecked ? " (index order not checked)" : "");
 
+    /// <summary>Adds the number of rows to a JSON object, and a flag if the index order is unchecked.</summary>
+    internal void WriteSummary(Utf8JsonWriter json)
+    {
+        json.WriteNumber("rows", Rows);
+        if (IsOrderUnchecked)
+        {
+            json.WriteBoolean("indexOrderUnchecked", true);
+        }
+    }
+
     /// <summary>Reads and verifies a whole database file.</summary>
     /// <param name="path">The file.</param>
     /// <param name="library">See <see cref="Invocation.SqliteLibrary"/>.</param>
@@ -48,13 +59,16 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// newest SQL rule set, and fail with the same messages.
     /// </param>
     /// <param name="extensions">The extensions to check the file with.</param>
-    /// <param name="checksOrder">False if a missing extension replaces a collation. Doesn't apply to a load.</param>
+    /// <param name="lacksCollation">
+    /// Whether a missing extension replaces a collation. If that is unknown (null), indexes that don't match their
+    /// tables are reported as unchecked. Doesn't apply to a load.
+    /// </param>
     internal static LocalDatabase Check(
         string path,
         string? library,
         bool isToBeLoaded = false,
         ExtensionSet? extensions = null,
-        bool checksOrder = true
+        bool? lacksCollation = false
     )
     {
         try
@@ -62,7 +76,15 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
             using DatabaseFile file = DatabaseFile.Open(path, library);
             extensions ??= ExtensionSet.None;
             file.Use(extensions);
-            if (!isToBeLoaded && file.FindFault(checksOrder) is { } fault)
+            bool checksOrder = lacksCollation != true;
+            string? fault = isToBeLoaded ? null : file.FindFault(checksOrder);
+            if (fault is not null && lacksCollation is null)
+            {
+                checksOrder = false;
+                fault = file.FindFault(checksOrder);
+            }
+
+            if (fault is not null)
             {
                 throw new FailureException(
                     new Failure(FailureCode.Refused, $"the database '{path}' is corrupt") { Facts = [fault] }

@@ -56,7 +56,7 @@ internal sealed record SavedSettings(ClusterMetadata Values, ImmutableHashSet<st
             where text is not null
             select $"{setting.Key}={text}",
             .. enforcesKeys is { } isOn ? [$"{ForeignKeys}={SettingSyntax.Format(isOn)}"] : Array.Empty<string>(),
-            .. extensions is { ReplacesCollation: true }
+            .. extensions is { Labels.Count: > 0, ReplacesCollation: not null }
                 ? [$"{SharedNames.RowName}={extensions.Shared}"]
                 : Array.Empty<string>(),
         ];

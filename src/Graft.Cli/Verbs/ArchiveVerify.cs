@@ -156,7 +156,9 @@ internal static class ArchiveVerify
 
             if (trial.Made.Database.IsOrderUnchecked)
             {
-                run.Warn("warning: an extension replaces a collation, so checking the index order needs --extension");
+                run.Warn(
+                    "warning: an extension may replace a collation, so checking the index order needs --extension"
+                );
             }
 
             await run.Terminal.Out.WriteAsync(
@@ -240,7 +242,7 @@ internal static class ArchiveVerify
                 json.WriteNumber("seconds", Math.Round(Taken.TotalSeconds, 3));
                 json.WriteNumber("bytes", Made.Database.Bytes);
                 json.WriteNumber("tables", Made.Database.Tables.Count);
-                json.WriteNumber("rows", Made.Database.Rows);
+                Made.Database.WriteSummary(json);
                 Made.WriteTotals(json);
                 if (Checksum is { } checksum)
                 {

@@ -120,7 +120,7 @@ internal static class BackupVerb
                         json.WriteNumber("index", backup.Index);
                         json.WriteString("node", backup.Node.ToString());
                         json.WriteNumber("tables", backup.Database.Tables.Count);
-                        json.WriteNumber("rows", backup.Database.Rows);
+                        backup.Database.WriteSummary(json);
                         backup.Encrypted?.Write(json);
                         if (backup.IsPartial || backup.IsRestoring)
                         {

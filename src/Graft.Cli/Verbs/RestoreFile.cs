@@ -36,12 +36,12 @@ internal static class RestoreFile
     internal static void ThrowIfReordered(LocalDatabase source, ExtensionList? enabled, ExtensionSet local)
     {
         string[] missing = enabled?.MissingFrom(local.Available) ?? [];
-        if (source.Warnings.Count > 0 && enabled?.Shared.CollationsOf(missing) is [var collation, ..])
+        if (source.Warnings.Count > 0 && enabled is not null && enabled.Shared.HasCollationOf(missing) != false)
         {
             throw new FailureException(
                 new Failure(FailureCode.Refused, "the restore needs the database's extensions on this machine")
                 {
-                    Facts = [TextTable.Clean($"an extension replaces the collation {collation}")],
+                    Facts = ["the file's indexes may be sorted with an extension's collation"],
                     Outcome = Outcome.NotApplied,
                     Hints = [$"add {ExtensionList.FlagsOf(missing)}"],
                 }

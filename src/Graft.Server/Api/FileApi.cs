@@ -90,10 +90,10 @@ internal sealed class FileApi(
         if (source is null)
         {
             cluster.SetIndex(exchange, cluster.Group.Applied);
-            if (database.Machine?.EnabledExtensions is { ReplacesCollation: true })
+            if (database.Machine?.EnabledExtensions is { ReplacesCollation: not false and var replaces })
             {
                 // Without the extension, a full check of the copy would report its indexes as corrupt.
-                exchange.SetHeader("X-Graft-Replaced-Collation", "true");
+                exchange.SetHeader("X-Graft-Replaced-Collation", replaces is null ? "unknown" : "true");
             }
         }
         else

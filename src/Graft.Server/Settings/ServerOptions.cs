@@ -338,6 +338,9 @@ public sealed class ServerOptions
     /// <summary>For tests: the observer of the databases, which then execute each entry again.</summary>
     internal IWriterObserver? SqlObserver { get; set; }
 
+    /// <summary>The node's newest SQL rule set. Tests lower it to write an older release's data.</summary>
+    internal SqlRules SqlRules { get; set; } = RuleSets.Newest;
+
     /// <summary>SQLite's share of <see cref="MemoryBytes"/>; null if there is no budget.</summary>
     internal SqliteMemory? SqliteMemory =>
         MemoryBytes is not { } bytes ? null
@@ -402,6 +405,7 @@ public sealed class ServerOptions
             Replication = Replication,
             Memory = SqliteMemory,
             Observer = SqlObserver,
+            Rules = SqlRules,
         };
         return _foreignKeys is { } foreignKeys ? options with { ForeignKeys = foreignKeys } : options;
     }

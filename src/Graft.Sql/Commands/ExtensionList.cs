@@ -50,10 +50,10 @@ internal sealed class ExtensionList
     internal IReadOnlyList<string> Labels { get; }
 
     /// <summary>The names that a database has stored with this value. They aren't part of the text.</summary>
-    internal SharedNames Shared { get; private init; } = SharedNames.None;
+    internal SharedNames Shared { get; private init; } = SharedNames.Unknown;
 
-    /// <summary>Whether <see cref="Shared"/> has a built-in collation that an extension replaces.</summary>
-    internal bool ReplacesCollation => Shared.CollationsOf(Labels).Length > 0;
+    /// <summary>Whether an extension replaces a built-in collation; null if that is unknown.</summary>
+    internal bool? ReplacesCollation => Shared.HasCollationOf(Labels);
 
     internal bool HasDeclarations => _declared.Values.Any(static functions => functions.Length > 0);
 

@@ -9,11 +9,12 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// The text is a list of <c>LABEL,LABEL=NAME,NAME</c>, separated by semicolons. With several labels, the names are
 /// functions and modules. With one label, they are built-in collations. Names are percent-encoded and in lower case.
-/// Rule sets before 7 store nothing, and allow no shared function or module.
+/// An empty list is <c>none</c>. Rule sets before 7 store nothing. They allow no shared function or module, but an
+/// extension may replace a collation, so the collations are then <see cref="Unknown"/>.
 /// </remarks>
 internal sealed class SharedNames
 {
-    /// <summary>The name of the row in <c>_graft_setting</c>, which exists only if there are shared names.</summary>
+    /// <summary>The name of the row in <c>_graft_setting</c>, which exists if an extension is enabled.</summary>
     internal const string RowName = "extensions-shared";
 
     private readonly (string Name, string[] Labels)[] _items;
@@ -30,24 +31,27 @@ internal sealed class SharedNames
         );
     }
 
-    internal static SharedNames None { get; } = new([]);
+    /// <summary>The value if no names were stored. Its text is empty.</summary>
+    internal static SharedNames Unknown { get; } = new([]);
 
     /// <summary>The functions and modules that several extensions define, and that SQL therefore can't use.</summary>
     internal IEnumerable<(string Name, string[] Labels)> Excluded =>
         _items.Where(static each => each.Labels.Length > 1);
 
-    public override string ToString() => _text;
+    public override string ToString() => _items.Length > 0 || this == Unknown ? _text : ExtensionList.NoneText;
 
     /// <summary>Parses the text, and omits the names of extensions that aren't enabled.</summary>
     internal static SharedNames Parse(string? text, IReadOnlyList<string> enabled) =>
-        new(
-            from item in (text ?? "").Split(';', StringSplitOptions.RemoveEmptyEntries)
-            let parts = item.Split('=')
-            let labels = parts[0].Split(',')
-            where !labels.Except(enabled, StringComparer.Ordinal).Any()
-            from name in parts[^1].Split(',')
-            select (Unescape(name), labels)
-        );
+        string.IsNullOrEmpty(text)
+            ? Unknown
+            : new(
+                from item in text.Split(';', StringSplitOptions.RemoveEmptyEntries)
+                let parts = item.Split('=')
+                let labels = parts[0].Split(',')
+                where !labels.Except(enabled, StringComparer.Ordinal).Any()
+                from name in parts[^1].Split(',')
+                select (Unescape(name), labels)
+            );
 
     /// <summary>Returns the built-in collations whose implementation comes from one of these extensions.</summary>
     internal string[] CollationsOf(IReadOnlyList<string> labels) =>
@@ -56,6 +60,10 @@ internal sealed class SharedNames
             where each.Labels is [var only] && labels.Contains(only, StringComparer.Ordinal)
             select each.Name,
         ];
+
+    /// <summary>Whether one of these extensions replaces a built-in collation; null if that is unknown.</summary>
+    internal bool? HasCollationOf(IReadOnlyList<string> labels) =>
+        this == Unknown && labels.Count > 0 ? null : CollationsOf(labels).Length > 0;
 
     // A name needn't be valid UTF-8, and Latin-1 maps each byte to a character.
     private static string Escape(string name) => Uri.EscapeDataString(Encoding.Latin1.GetString(NameText.Bytes(name)));

@@ -180,6 +180,7 @@ internal sealed class ReplacementCommands(
         if (error is null)
         {
             session.Entry.Release();
+            ExtensionChange.Upgrade(session.Connection, successor.Rules);
             ClusterEngineConfig.Write(session.Connection, next);
             Successor = successor;
         }

@@ -143,7 +143,7 @@ internal sealed class SettingsLoader(ReplicaServices services, PageStore store, 
         }
 
         var extensions = ExtensionList.Parse(connection.Scalar(ExtensionList.Query));
-        Extensions = Extensions.With(extensions.WithShared(Setting(connection, SharedNames.RowName)));
+        Extensions = Extensions.WithStored(extensions.WithShared(Setting(connection, SharedNames.RowName)));
 
         // Read the agreement last: server startup completes as soon as the agreed engine is known.
         services.Accounts.Read(connection);

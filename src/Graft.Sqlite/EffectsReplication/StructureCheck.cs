@@ -91,8 +91,9 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
         {
             Report(damage, pin.Generation);
         }
-        else if (faults.Count > 0)
+        else if (faults.Count > 0 && pin.Pages.Factory.Extensions.LacksCollation == false)
         {
+            // Without an extension's collation, a valid index would seem inconsistent too.
             Volatile.Write(ref _repair, [.. IndexRepair.StatementsFor(faults)]);
         }
     }

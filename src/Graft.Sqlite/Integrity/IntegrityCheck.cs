@@ -45,6 +45,35 @@ internal static class IntegrityCheck
     internal static List<string> Faults(SqliteConnection connection, SqlRules? imported = null) =>
         FaultsOf(connection, "integrity_check", imported, maxFaults: int.MaxValue);
 
+    /// <summary>
+    /// Whether all indexes with a <c>NOCASE</c> or <c>RTRIM</c> key are sorted as this connection would sort them.
+    /// False if such an index can't be checked.
+    /// </summary>
+    /// <remarks><c>VACUUM</c> keeps the order of indexes with only <c>BINARY</c> keys (xferOptimization).</remarks>
+    /// <inheritdoc cref="Verdict" path="/exception"/>
+    internal static bool HasOwnOrder(SqliteConnection connection)
+    {
+        const string Tables =
+            "SELECT DISTINCT m.name FROM sqlite_master AS m, temp.pragma_index_list(m.name, 'main') AS i, "
+            + "temp.pragma_index_xinfo(i.name, 'main') AS x "
+            + "WHERE m.type='table' AND m.rootpage>0 AND lower(x.coll) IN ('nocase', 'rtrim')";
+        connection.Execute("PRAGMA ignore_check_constraints=ON");
+        try
+        {
+            return TableShape
+                .Column(connection, Tables)
+                .All(table => Read(connection, $"integrity_check({TableShape.Quoted(table)})", null, 1).Count == 0);
+        }
+        catch (SqliteException failed) when (ResultCode.Primary(failed.Code) == ResultCode.Error)
+        {
+            return false;
+        }
+        finally
+        {
+            connection.Execute("PRAGMA ignore_check_constraints=OFF");
+        }
+    }
+
     /// <summary>Whether a line of output concerns a full-text index.</summary>
     /// <remarks>
     /// The messages are "malformed inverted index for FTS4 table main.NAME" and "unable to validate the …: reason".

@@ -83,6 +83,9 @@ internal sealed class ExtensionSet
     /// <summary>The built-in collations that a missing extension replaces on other nodes.</summary>
     internal IReadOnlyList<string> MissingCollations { get; }
 
+    /// <summary>Whether a missing extension replaces a built-in collation; null if that is unknown.</summary>
+    internal bool? LacksCollation => Enabled.Shared.HasCollationOf(Missing);
+
     /// <summary>Returns the names to store with the setting. Requires all enabled extensions.</summary>
     internal SharedNames FindSharedNames()
     {
@@ -98,6 +101,14 @@ internal sealed class ExtensionSet
     /// <summary>Returns the set for another value of the setting; this object if the value is the same.</summary>
     internal ExtensionSet With(ExtensionList enabled) =>
         $"{enabled} {enabled.Shared}" == $"{Enabled} {Enabled.Shared}" ? this : new(_available, enabled);
+
+    /// <summary>Like <see cref="With"/>, but computes unknown shared names if this node has all extensions.</summary>
+    internal ExtensionSet WithStored(ExtensionList enabled) =>
+        With(
+            enabled.ReplacesCollation is null && new ExtensionSet(_available, enabled) is { Missing: [] } complete
+                ? enabled.WithShared($"{complete.FindSharedNames()}")
+                : enabled
+        );
 
     /// <summary>Enables one version of each available extension, for work on a local file.</summary>
     /// <param name="setting">

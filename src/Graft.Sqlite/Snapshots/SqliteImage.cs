@@ -84,13 +84,14 @@ internal sealed class SqliteImage(
                 {
                     DatabaseCopy.Copy(open.Connection, target, cancellation);
                     vacuum |= ChangeTable.WasEverOn(target);
-                    if (vacuum && factory.Extensions is { MissingCollations: [var collation, ..] } extensions)
+                    ExtensionSet extensions = factory.Extensions;
+                    if (vacuum && (extensions.LacksCollation ?? !IntegrityCheck.HasOwnOrder(target)))
                     {
                         // VACUUM would sort the keys with SQLite's own collation (xferOptimization in insert.c).
                         throw new ReadFailedException(
                             RejectReason.ApplyHalted,
                             $"The copy must be vacuumed, which requires {ExtensionList.FlagsOf(extensions.Missing)}, "
-                                + $"because an extension replaces the collation {collation}."
+                                + "because its indexes may be sorted with an extension's collation."
                         );
                     }
 

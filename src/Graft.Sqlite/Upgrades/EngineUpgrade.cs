@@ -62,6 +62,7 @@ internal sealed class EngineUpgrade(
 
             if (reason is null)
             {
+                ExtensionChange.Upgrade(copy, next.Rules);
                 ClusterEngineConfig.Write(copy, fingerprint);
             }
 

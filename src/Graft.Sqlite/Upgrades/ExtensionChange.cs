@@ -9,14 +9,14 @@ internal static class ExtensionChange
     internal static string? Apply(WriterSession session, ExtensionList list)
     {
         SqliteConnection connection = session.Connection;
-        (ExtensionSet before, ExtensionSet next) = (connection.Extensions, connection.Extensions.With(list));
+        (ExtensionSet before, ExtensionSet next) = (connection.Extensions, connection.Extensions.WithStored(list));
         if (next.Missing is [var missing, ..])
         {
             return $"the leader lacks {missing}; start every node with --extension {missing}=FILE first";
         }
 
         List<SchemaNeed> needs = BuiltInNames.FindOtherNeeds(connection);
-        string shared = session.Rules.FiltersExtensions ? $"{next.FindSharedNames()}" : "";
+        string shared = session.Rules.FiltersExtensions && list.Labels.Count > 0 ? $"{next.FindSharedNames()}" : "";
         string? error = session.Rules.FiltersExtensions
             ? WhyNotShare(shared)
                 ?? WhyNotDeclare(next)
@@ -47,6 +47,21 @@ internal static class ExtensionChange
         }
 
         return null;
+    }
+
+    /// <summary>Stores the shared names at the upgrade to the first rule set that has them.</summary>
+    /// <param name="connection">The database, or the copy that will replace it.</param>
+    /// <param name="next">The new rule set.</param>
+    internal static void Upgrade(SqliteConnection connection, SqlRules next)
+    {
+        if (next.FiltersExtensions && connection.Extensions.Enabled is { Labels.Count: > 0 } enabled)
+        {
+            using SqliteStatement write = connection.Prepare(
+                $"INSERT OR IGNORE INTO _graft_setting(name, value) VALUES('{SharedNames.RowName}', ?1)"
+            );
+            write.BindText(1, NameText.Bytes($"{enabled.Shared}"));
+            write.Run();
+        }
     }
 
     // A member may still run release 0.5.0, or be rolled back to it.

@@ -11,7 +11,7 @@ internal static class ExtensionFacts
     /// <summary>The database's setting; absent if the database can't have extensions.</summary>
     internal static readonly Fact Enabled = new("extensions");
 
-    /// <summary>The names that the database's extensions share, as it stores them; absent if there are none.</summary>
+    /// <summary>The names that the database's extensions share, as it stores them; absent if unknown.</summary>
     internal static readonly Fact Shared = new("extensions-shared");
 
     /// <summary>The extensions that any named database has enabled.</summary>

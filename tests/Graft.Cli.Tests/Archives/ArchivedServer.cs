@@ -47,12 +47,14 @@ internal sealed class ArchivedServer : IAsyncDisposable
     /// <param name="isArchiving">Whether the node itself fills the archive.</param>
     /// <param name="replication">The mode, or null for that of the test run.</param>
     /// <param name="extensions">The extensions that the node loads.</param>
+    /// <param name="rules">The node's newest SQL rule set, or null for that of this release.</param>
     internal static async Task<ArchivedServer> StartAsync(
         string? library = null,
         TimeSpan? compareInterval = null,
         bool isArchiving = false,
         ReplicationMode? replication = null,
-        SqliteExtension[]? extensions = null
+        SqliteExtension[]? extensions = null,
+        SqlRules? rules = null
     )
     {
         string directory = Directory.CreateTempSubdirectory("graft-cli-").FullName;
@@ -63,6 +65,7 @@ internal sealed class ArchivedServer : IAsyncDisposable
             Found = true,
             Archive = isArchiving ? Directory.CreateDirectory(Path.Combine(directory, "archive")).FullName : null,
             SqliteLibrary = library,
+            SqlRules = rules ?? RuleSets.Newest,
             Replication = replication ?? ServerReplication.Mode,
             ConfigureNode = node =>
             {

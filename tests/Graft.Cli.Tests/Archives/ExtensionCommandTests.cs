@@ -64,10 +64,12 @@ public sealed class ExtensionCommandTests : IDisposable
         Assert.Equal("42", await server.ReadAsync("SELECT n FROM t"));
     }
 
-    [Fact]
-    public async Task An_undo_needs_the_extension_that_replaces_a_collation()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_undo_needs_the_extension_that_replaces_a_collation(bool isOld)
     {
-        await using ArchivedServer server = await StartOrderedAsync();
+        await using ArchivedServer server = await StartOrderedAsync(isOld);
         ulong entry = await server.WriteAsync("DELETE FROM t WHERE k = 'bb'");
         await server.SealAsync();
         string[] undo = ["archive", "undo", server.Archive, $"{entry}", "--yes"];
@@ -80,12 +82,18 @@ public sealed class ExtensionCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("file")]
-    [InlineData("directory")]
-    [InlineData("archive")]
-    public async Task A_restore_needs_the_extension_that_replaces_a_collation_but_a_backup_does_not(string kind)
+    [InlineData("file", false)]
+    [InlineData("directory", false)]
+    [InlineData("archive", false)]
+    [InlineData("file", true)]
+    [InlineData("directory", true)]
+    [InlineData("archive", true)]
+    public async Task A_restore_needs_the_extension_that_replaces_a_collation_but_a_backup_does_not(
+        string kind,
+        bool isOld
+    )
     {
-        await using ArchivedServer server = await StartOrderedAsync();
+        await using ArchivedServer server = await StartOrderedAsync(isOld);
         await server.SealAsync();
         string path = _scratch.PathOf("saved");
         string[] all = kind == "directory" ? ["--all"] : [];
@@ -138,11 +146,17 @@ public sealed class ExtensionCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("off", 0)]
-    [InlineData("on", (int)FailureCode.Refused)]
-    public async Task An_archive_is_neither_fully_checked_nor_vacuumed_without_its_collation(string changes, int code)
+    [InlineData("off", 0, false)]
+    [InlineData("on", (int)FailureCode.Refused, false)]
+    [InlineData("off", 0, true)]
+    [InlineData("on", (int)FailureCode.Refused, true)]
+    public async Task An_archive_is_neither_fully_checked_nor_vacuumed_without_its_collation(
+        string changes,
+        int code,
+        bool isOld
+    )
     {
-        await using ArchivedServer server = await StartOrderedAsync();
+        await using ArchivedServer server = await StartOrderedAsync(isOld);
         await RunAsync(server, 0, "configuration", "set", $"changes={changes}");
         await server.WriteAsync("INSERT INTO u VALUES ('dddd')");
         await server.SealAsync();
@@ -156,6 +170,60 @@ public sealed class ExtensionCommandTests : IDisposable
 
         Assert.Contains("--extension", without.Talk, StringComparison.Ordinal);
         Assert.DoesNotContain("index order", with.Out + with.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_archive_of_release_0_5_0_is_vacuumed_and_fully_checked_if_its_indexes_have_SQLites_order()
+    {
+        _extensions = NativeExtensions.Create(_scratch.CreateDirectory("extensions"));
+        await using ArchivedServer server = await StartEffectsAsync(isOld: true);
+        await RunAsync(server, 0, "configuration", "set", "extensions=vec@0.1.9");
+        await RunAsync(server, 0, "configuration", "set", "changes=on");
+        await server.WriteAsync(
+            "CREATE VIRTUAL TABLE v USING vec0(e float[2]); CREATE TABLE t(k COLLATE NOCASE UNIQUE)"
+        );
+        await server.WriteAsync("INSERT INTO t VALUES ('a'), ('B'), ('c')");
+        await server.SealAsync();
+
+        TestTerminal verified = await new TestTerminal().ExpectAsync(0, "archive", "verify", server.Archive, "--json");
+
+        Assert.DoesNotContain("order", verified.Out + verified.Talk, StringComparison.OrdinalIgnoreCase);
+    }
+
+    [Fact]
+    public async Task The_JSON_of_each_copy_reports_that_its_index_order_was_not_checked()
+    {
+        await using ArchivedServer server = await StartOrderedAsync();
+        await server.SealAsync();
+
+        TestTerminal[] copies =
+        [
+            await RunAsync(server, 0, "backup", _scratch.PathOf("a.db"), "--json"),
+            await RunAsync(server, 0, "backup", _scratch.PathOf("b"), "--all", "--json"),
+            await new TestTerminal().ExpectAsync(0, "restore", server.Archive, "--to", _scratch.PathOf("c"), "--json"),
+            await new TestTerminal().ExpectAsync(0, "archive", "verify", server.Archive, "--json"),
+        ];
+
+        Assert.All(copies, static each =>
+            Assert.Contains("\"indexOrderUnchecked\":true", each.Out, StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    public async Task A_directory_from_an_archive_of_release_0_5_0_is_restored_with_its_collation()
+    {
+        await using ArchivedServer server = await StartOrderedAsync(isOld: true);
+        await server.SealAsync();
+        string path = _scratch.PathOf("saved");
+        await new TestTerminal().ExpectAsync(0, "restore", server.Archive, "--all", "--to", path);
+        await using ArchivedServer target = await StartEffectsAsync();
+        string[] restore = ["restore", path, "--all", "--yes"];
+
+        TestTerminal refused = await RunAsync(target, FailureCode.Refused, restore);
+        await RunAsync(target, 0, [.. restore, .. NativeExtensions.FlagsOf(_extensions)]);
+
+        Assert.Contains("--extension order@1=FILE", refused.Talk, StringComparison.Ordinal);
+        await AssertOrderedAsync(target);
     }
 
     [Fact]
@@ -256,14 +324,19 @@ public sealed class ExtensionCommandTests : IDisposable
         Assert.Equal("ok", await server.ReadAsync("PRAGMA integrity_check"));
     }
 
-    private Task<ArchivedServer> StartEffectsAsync() =>
-        ArchivedServer.StartAsync(replication: ReplicationMode.Effects, extensions: _extensions);
+    // An old server has the rule set of release 0.5.0, which doesn't store the replaced collations.
+    private Task<ArchivedServer> StartEffectsAsync(bool isOld = false) =>
+        ArchivedServer.StartAsync(
+            replication: ReplicationMode.Effects,
+            extensions: _extensions,
+            rules: isOld ? RuleSets.Sixth : null
+        );
 
     // The extension's RTRIM puts the longest text first.
-    private async Task<ArchivedServer> StartOrderedAsync()
+    private async Task<ArchivedServer> StartOrderedAsync(bool isOld = false)
     {
         _extensions = [NativeExtensions.CreateOrder(_scratch.CreateDirectory("extensions"))];
-        ArchivedServer server = await StartEffectsAsync();
+        ArchivedServer server = await StartEffectsAsync(isOld);
         await RunAsync(server, 0, "configuration", "set", "extensions=order@1");
         await server.WriteAsync("CREATE TABLE t(k TEXT COLLATE RTRIM PRIMARY KEY) WITHOUT ROWID");
         await server.WriteAsync("CREATE TABLE u(k TEXT COLLATE RTRIM); CREATE INDEX i ON u(k)");

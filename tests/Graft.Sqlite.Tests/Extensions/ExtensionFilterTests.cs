@@ -249,6 +249,47 @@ public sealed class ExtensionFilterTests
         );
     }
 
+    [Theory]
+    [InlineData("sums@1", true, true)]
+    [InlineData("sums@1", false, true)]
+    [InlineData("words@1", true, false)]
+    public async Task The_upgrade_from_rule_set_6_stores_the_replaced_collations(string list, bool keys, bool replaces)
+    {
+        await using TestDatabase database = await OpenAsync(RuleSets.Sixth);
+        Assert.Null(await SetAsync(database, list));
+
+        // A change of the foreign key option makes the upgrade copy the database.
+        await database.ReopenAsync(options => options with { Rules = RuleSets.Seventh, ForeignKeys = keys });
+        Fingerprint next = new Engine(SqliteLibrary.Load(null), keys, RuleSets.Seventh).Fingerprint;
+        await database.AgreeAsync(SqlCommandCodec.EncodeOffer(new Consensus.NodeId(1), next));
+        Assert.Null((await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, next))).Refusal);
+        await database.ReopenAsync(static options => options with { Extensions = [] });
+
+        Assert.Equal(replaces, database.Machine.Extensions.LacksCollation);
+        Exception? refusal = await Record.ExceptionAsync(() => database.QueryAsync("SELECT 'a' = 'b' COLLATE NOCASE"));
+        Assert.Equal(replaces, refusal is ReadFailedException);
+    }
+
+    [Theory]
+    [InlineData(6, "")]
+    [InlineData(6, "CREATE INDEX j ON t(total_of(name))")]
+    [InlineData(7, "")]
+    public async Task A_node_that_lacks_a_collation_neither_rebuilds_nor_vacuums_its_index(int rules, string more)
+    {
+        await using TestDatabase database = await OpenAsync(RuleSets.All[rules - 1]);
+        Assert.Null(await SetAsync(database, "sums@1"));
+        await database.ExecuteAsync($"CREATE TABLE t(name); CREATE INDEX i ON t(name COLLATE NOCASE); {more}");
+        await database.ExecuteAsync("INSERT INTO t VALUES ('c'), ('b'), ('a')");
+        await database.ReopenAsync(static options => options with { Extensions = [] });
+
+        database.Machine.CheckIntegrity();
+
+        Assert.Null(database.Machine.TakeRepair());
+        await Assert.ThrowsAsync<ReadFailedException>(async () =>
+            await database.Machine.BackupAsync(Stream.Null, vacuum: true, TestContext.Current.CancellationToken)
+        );
+    }
+
     [Fact]
     public async Task A_node_answers_nothing_if_a_missing_extension_replaces_the_default_collation()
     {
