@@ -308,11 +308,10 @@ internal sealed partial class ModelApplication
     {
         _note($"rename {inode.Path} to {directory.Path}/{name}");
         HintRemoval(inode);
-        if (inode.Kind == LocalKind.Directory)
-        {
-            Hint(FileHint.RenamingTo, $"{directory.Path}/{name}");
-        }
-
+        Hint(
+            inode.Kind == LocalKind.Directory ? FileHint.RenamingTo : FileHint.RenamingFileTo,
+            $"{directory.Path}/{name}"
+        );
         _files.Rename(inode, directory, name);
     }
 
