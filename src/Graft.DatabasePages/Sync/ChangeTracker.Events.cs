@@ -10,7 +10,7 @@ internal sealed partial class ChangeTracker
     private readonly List<FileEvent> _events = [];
 
     // The two halves of a rename aren't queued atomically (inotify(7)), so a second half can arrive in a later drain.
-    private readonly Dictionary<uint, (TreePath Path, DirtyPath Changes)> _unpaired = [];
+    private readonly Dictionary<uint, (NameChange Move, DirtyPath Changes)> _unpaired = [];
 
     // The sequence number of each inode's last sync, until that is published.
     private Dictionary<ulong, long> _synced = [];
@@ -51,17 +51,16 @@ internal sealed partial class ChangeTracker
                     // Writes through a memory mapping have no event.
                     Mark(path, new DirtyPath { WrittenAt = Next });
                     break;
-                case FileHint.Removing or FileHint.RemovingDirectory:
-                    Removals.Announce(path, hint);
-                    if (Removals.HasRenames())
-                    {
-                        // A pass replays only the hints that precede it, so a late hint needs another pass.
-                        Mark(path.Root);
-                    }
-
+                case FileHint.Removing:
+                    Removals.Announce(path, MayLackEvents(path.Parent));
+                    RequestPassIfLate(path);
+                    break;
+                case FileHint.RemovingDirectory:
+                    Removals.AnnounceDirectory(path);
+                    RequestPassIfLate(path);
                     break;
                 case FileHint.RenamingFileTo:
-                    Removals.AnnounceFileTarget(path);
+                    Removals.AnnounceTarget(path, hint);
                     Mark(path.Root);
                     break;
                 case FileHint.RemovingHidden:
@@ -71,8 +70,7 @@ internal sealed partial class ChangeTracker
                     Removals.Retract(path);
                     MarkName(path);
                     break;
-                case FileHint.RenamingTo
-                or FileHint.Exchanging when Removals.AnnounceTarget(path, hint == FileHint.Exchanging) is { } source:
+                case FileHint.RenamingTo or FileHint.Exchanging when Removals.AnnounceTarget(path, hint) is { } source:
                     MarkName(source);
                     MarkName(path);
                     break;
@@ -100,6 +98,15 @@ internal sealed partial class ChangeTracker
             {
                 Changes = seen.Changes.Merge(new DirtyPath { WrittenAt = _synced.GetValueOrDefault(inode) }),
             };
+        }
+    }
+
+    // A pass replays only the hints that precede it, so a hint that may follow its call needs another pass.
+    private void RequestPassIfLate(TreePath path)
+    {
+        if (_dirty.ContainsKey(path) || MayLackEvents(path))
+        {
+            Mark(path.Root);
         }
     }
 
@@ -174,10 +181,10 @@ internal sealed partial class ChangeTracker
         DirtyPath? moved = null;
         if (
             change.Kind == FileEventKind.MovedTo
-            && _unpaired.Remove(change.Cookie, out (TreePath Path, DirtyPath Changes) source)
+            && _unpaired.Remove(change.Cookie, out (NameChange Move, DirtyPath Changes) source)
         )
         {
-            Removals.OnRenamed(source.Path, _watches.PathOf(change));
+            Removals.OnRenamed(source.Move, _watches.PathOf(change));
             moved = source.Changes;
         }
 
@@ -230,17 +237,19 @@ internal sealed partial class ChangeTracker
             _unpaired.Clear();
         }
 
-        // A file takes its changes along, unless some may have had no event.
-        _unpaired[change.Cookie] = (
-            path,
-            NeedsScan(path, PublishedAt) ? new DirtyPath { ReplacedAt = Next } : _dirty.GetValueOrDefault(path)
-        );
-
-        // A directory that seems to leave the roots may have moved to a place without a watch.
-        Removals.OnMovedFrom(
+        // An entry that seems to leave the roots may have moved to a place without a watch.
+        bool isWatched = !NeedsScan(path, PublishedAt);
+        NameChange move = Removals.OnMovedFrom(
             path,
             change.IsDirectory,
-            mayBeHidden: !NeedsScan(path, PublishedAt) && !(change.IsDirectory && _watches.HasUnwatched)
+            mayBeHidden: isWatched,
+            mayLackTarget: _watches.HasUnwatched || _scanRequestedAt > PublishedAt
+        );
+
+        // A file takes its changes along, unless some may have had no event.
+        _unpaired[change.Cookie] = (
+            move,
+            isWatched ? _dirty.GetValueOrDefault(path) : new DirtyPath { ReplacedAt = Next }
         );
         MarkName(path, new DirtyPath { ScanAt = change.IsDirectory ? Next : 0 });
         if (change.IsDirectory)

@@ -152,6 +152,16 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
+    /// <summary>Processes the queued events, and returns a history that includes them.</summary>
+    internal NameHistory GetLatestHistory()
+    {
+        lock (_gate)
+        {
+            Drain();
+            return Removals.GetLatestHistory(MayLackEvents);
+        }
+    }
+
     /// <summary>
     /// Returns the paths that may have changed since the previous call, and the numbers of the files that were linked.
     /// </summary>
@@ -195,12 +205,11 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         lock (_gate)
         {
-            Removals.ConfirmCalls(MayLackEvents);
+            Removals.Confirm();
             PublishedAt = _taken.Sequence;
             _synced = _synced.Where(each => each.Value > PublishedAt).ToDictionary();
             foreach (TreePath path in _dirty.Keys)
             {
-                Removals.Confirm(path);
                 if (!_fresh.Contains(path))
                 {
                     _dirty.Remove(path);

@@ -38,7 +38,12 @@ internal sealed class DraftOrigins(
             staged is { Node: null }
             && (
                 staged.Origin is not { } used
-                || (draft.FindByOrigin(used) is null && (used == inherited || CanMove(used, path, isDirectory: false)))
+                || (
+                    draft.FindByOrigin(used) is null
+                    && (
+                        used == inherited ? !IsRenamedAway(used, path, status) : CanMove(used, path, isDirectory: false)
+                    )
+                )
             );
         TreePath? origin = isReused ? staged!.Origin : Choose();
         if (origin is { } taken && (taken != inherited || draft.FindByOrigin(taken) is not null))
@@ -84,15 +89,23 @@ internal sealed class DraftOrigins(
         bool HasLeft(TreePath place) => place == path || context.Local.Stat(place).Inode != status.Inode;
     }
 
-    /// <summary>Returns whether the application has renamed a directory of the tree to a different path.</summary>
-    /// <remarks>The directory at this path must not overwrite its files, which the trash may need.</remarks>
-    internal bool IsRenamedAway(TreePath origin, TreePath path, in LocalStatus status) =>
-        AllowsMoves
-        && status.Kind == LocalKind.Directory
-        && (tracker.Removals.Renames.Locate(origin) ?? path) != path
-        && tracker.Removals.Renames.IsRemoved(origin, isDirectory: true) == false
-        && (tracker.Removals.WasMoved(origin) || inodes.Find(status.Inode) != origin)
-        && !tracker.Databases.Paths.Any(database => database.IsAtOrBelow(path));
+    /// <summary>Returns whether later renames prevent a node from keeping its origin.</summary>
+    internal bool HasLostOrigin(DraftNode node) =>
+        node.Origin is { } origin
+        && IsRenamedAway(origin, node.Path, node.Status)
+        && !CanMove(origin, node.Path, node.Status.Kind == LocalKind.Directory);
+
+    // The entry that has the old path now must not overwrite the renamed one's contents, which the trash may need.
+    private bool IsRenamedAway(TreePath origin, TreePath path, in LocalStatus status)
+    {
+        bool isDirectory = status.Kind == LocalKind.Directory;
+        return AllowsMoves
+            && tracker.Removals.History.Find(origin, isDirectory) is { IsRenamed: true } fate
+            && (isDirectory ? fate.Remover != Remover.Application : fate is { Remover: null, IsReplaced: false })
+            && (fate.Path != path || fate.IsTargetUnknown)
+            && (fate.IsConfirmed || inodes.Find(status.Inode) != origin)
+            && !tracker.Databases.Paths.Any(database => database.IsAtOrBelow(path));
+    }
 
     private TreeEntry? FindLike(TreePath path, in LocalStatus status) =>
         context.Tree.TryFind(path, out TreeEntry entry)
@@ -113,11 +126,19 @@ internal sealed class DraftOrigins(
             return false;
         }
 
-        RemovalLedger removals = tracker.Removals;
-        return !isDirectory && removals.TraceFile(source, Exists) is { } remover ? remover == Remover.Application
-            : removals.Renames.IsRemoved(source, isDirectory) is { } isRemoved
-                ? isRemoved || DirectoryRenames.Trace(source, removals.Renames.Locate) == path
-            : removals.FindRemover(source, isDirectory) == Remover.Application;
+        // The pass may have read the target of a rename that is later than its start.
+        return IsAllowedBy(tracker.Removals.History) || IsAllowedBy(tracker.GetLatestHistory());
+
+        // If a rename's target may have neither a hint nor an event, only the inode number identifies it.
+        bool IsAllowedBy(NameHistory history) =>
+            history.Find(source, isDirectory) switch
+            {
+                { Remover: { } remover } => remover == Remover.Application,
+                var fate => fate.Path == path
+                    || fate.IsTargetUnknown
+                    || fate.IsInOutsideRename
+                    || (!isDirectory && fate.FindFileRemover(Exists) == Remover.Application),
+            };
 
         bool Exists(TreePath place) => place == path || context.Local.Stat(place).Kind == LocalKind.File;
     }

@@ -260,7 +260,7 @@ internal sealed class DraftReader
         if (
             node is null
             || (node.Status.Kind, node.Status.Inode) != (LocalKind.Directory, status.Inode)
-            || (node.Origin is { } origin && Origins.IsRenamedAway(origin, path, status))
+            || Origins.HasLostOrigin(node)
         )
         {
             Draft.Remove(node);
@@ -322,7 +322,7 @@ internal sealed class DraftReader
 
         LocalStatus status = file.Stat();
         DraftNode? node = parent.Find(path);
-        if (node?.File?.Inode != status.Inode)
+        if (node?.File?.Inode != status.Inode || Origins.HasLostOrigin(node))
         {
             Draft.Remove(node);
             node = Origins.Add(Draft, parent, path, status, _files.Find(path, status.Inode));

@@ -146,12 +146,12 @@ internal sealed class Publication
             entry.Kind == TreeEntryKind.Directory
         );
         bool isNew = node is { Origin: null, Status.Kind: not LocalKind.Missing };
-        if (isNew && !isDirectory && !wasDirectory)
+        if (isNew && !isDirectory && !wasDirectory && _trash?.KeepsRenamed(path) != true)
         {
             return path;
         }
 
-        _removed.Add(new RemovedEntry(path, entry, node, IsOverwritten: isNew && isDirectory != wasDirectory));
+        _removed.Add(new RemovedEntry(path, entry, node, IsOverwritten: isNew && !(isDirectory && wasDirectory)));
         return null;
     }
 

@@ -1,31 +1,40 @@
 namespace Graft.DatabasePages;
 
 /// <summary>
-/// Distinguishes the application's unpublished deletions from those of outside processes, by matching the
-/// supervisor's hints with inotify events. Thread-safe.
+/// Records the supervisor's hints and the inotify events of unpublished deletions and renames, which distinguish the
+/// application's deletions from those of outside processes. Thread-safe.
 /// </summary>
 /// <remarks>The result decides what the <see cref="Trash"/> keeps. Both kinds are published alike.</remarks>
 /// <param name="time">The clock.</param>
-/// <param name="pathsMax">The number of records from which only the necessary hints are kept.</param>
-internal sealed partial class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
+/// <param name="pathsMax">The number of records from which only the necessary ones are kept.</param>
+internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 {
     // This is short because it delays the stop of an application that deletes its PID file.
     private static readonly TimeSpan HiddenQuietPeriod = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
+    private readonly List<NameChange> _changes = [];
+
+    // The paths that have more events than hints, or the reverse. They decide only when deletions become final.
     private readonly Dictionary<TreePath, Removal> _removals = [];
-    private readonly List<AnnouncedCall> _calls = [];
+
+    // The hints of removals that still awaited their events when the current pass began.
+    private readonly Dictionary<TreePath, NameChange> _awaited = [];
     private long _pass;
+    private int _callCount;
 
-    // The number of calls that preceded the current pass.
-    private int _captured;
+    // The last two hints, which further hints can turn into a rename.
+    private (NameChange? Previous, NameChange? Last) _hints;
 
-    // The number of calls up to the last rename.
-    private int _lastRename;
+    // The pass during which an event was last dropped, until that event is published.
+    private long? _droppedIn;
 
-    // The hidden calls that may be running, and the directory that a running one has moved last.
+    // The history that includes the changes since the current pass began. Null if it is out of date.
+    private NameHistory? _latest;
+
+    // The hidden calls that may be running, and the last move of a running one.
     private HiddenCalls _hidden;
-    private TreePath? _hiddenMove;
+    private NameChange? _hiddenMove;
     private long? _hiddenEventAt;
 
     private enum Kind : byte
@@ -33,12 +42,11 @@ internal sealed partial class RemovalLedger(TimeProvider time, int pathsMax = 1_
         Announced,
         Deleted,
         DeletedIndependently,
-        MovedOut,
         Renamed,
     }
 
-    /// <summary>The renames that preceded the current pass. Only the thread of the rounds may use this.</summary>
-    internal DirectoryRenames Renames { get; private set; } = new();
+    /// <summary>The changes that preceded the current pass. Only the thread of the rounds may use this.</summary>
+    internal NameHistory History { get; private set; } = new();
 
     /// <summary>Whether the unpublished outside deletions may be the beginning of a wipe.</summary>
     internal bool HasRecent
@@ -64,31 +72,83 @@ internal sealed partial class RemovalLedger(TimeProvider time, int pathsMax = 1_
         }
     }
 
-    /// <summary>The number of unpublished calls.</summary>
+    /// <summary>The number of the application's unpublished calls.</summary>
     internal int CallCount
     {
         get
         {
             lock (_gate)
             {
-                return _calls.Count;
+                return _callCount;
             }
         }
     }
 
     /// <summary>Records the application's hint, which can precede or follow the event.</summary>
-    internal void Announce(TreePath path, FileHint hint)
+    /// <param name="path">The path.</param>
+    /// <param name="wasUnwatched">Whether events in the path's directory may have been missed.</param>
+    internal void Announce(TreePath path, bool wasUnwatched = false)
     {
         lock (_gate)
         {
-            if (hint == FileHint.RemovingDirectory)
+            var hint = new NameChange(path, Remover.Application, _pass, time.GetTimestamp())
             {
-                MarkDirectory(path);
-                return;
+                WasUnwatched = wasUnwatched,
+            };
+            _hints = (_hints.Last, hint);
+            Add(hint, hints: 1, kind: null);
+        }
+    }
+
+    /// <summary>Records that the last announced removal is that of a directory.</summary>
+    internal void AnnounceDirectory(TreePath path)
+    {
+        lock (_gate)
+        {
+            if (_hints.Last is { } last && last.Path == path)
+            {
+                (last.IsDirectory, _latest) = (true, null);
+            }
+        }
+    }
+
+    /// <summary>Turns the last announced removal, or the last two for an exchange, into a rename.</summary>
+    /// <returns>The rename's source.</returns>
+    internal TreePath? AnnounceTarget(TreePath target, FileHint hint)
+    {
+        lock (_gate)
+        {
+            bool isExchange = hint == FileHint.Exchanging;
+            if ((isExchange ? _hints.Previous : _hints.Last) is not { } call)
+            {
+                return null;
             }
 
-            Add(path, hints: 1, kind: null, isDirectory: null);
-            _calls.Add(new AnnouncedCall(path));
+            if (isExchange)
+            {
+                (_hints.Last!.Target, _hints.Last.IsRedundant) = (call.Path, true);
+            }
+
+            (call.Target, call.IsExchange) = (target, isExchange);
+            call.IsDirectory |= hint == FileHint.RenamingTo;
+            (_hints, _latest) = (default, null);
+            return call.Path;
+        }
+    }
+
+    /// <summary>Forgets the last announced rename from a path.</summary>
+    internal void Retract(TreePath source)
+    {
+        lock (_gate)
+        {
+            int index = _changes.FindLastIndex(call =>
+                call is { IsHint: true, IsRedundant: false, Target: not null } && call.Path == source
+            );
+            if (index >= 0)
+            {
+                _changes.RemoveAt(index);
+                (_callCount, _latest) = (_callCount - 1, null);
+            }
         }
     }
 
@@ -106,42 +166,10 @@ internal sealed partial class RemovalLedger(TimeProvider time, int pathsMax = 1_
     {
         lock (_gate)
         {
-            if (_hiddenMove is { } path && _removals.GetValueOrDefault(path) is { Last: Kind.MovedOut } removal)
+            if (_hiddenMove is { Target: null, IsTargetUnknown: false } move)
             {
-                _removals[path] = removal with { Hints = -1, IsHidden = false };
-            }
-        }
-    }
-
-    /// <summary>Turns the last announced removal, or the last two for an exchange, into a rename.</summary>
-    /// <returns>The rename's source.</returns>
-    internal TreePath? AnnounceTarget(TreePath target, bool isExchange)
-    {
-        lock (_gate)
-        {
-            int first = _calls.Count - (isExchange ? 2 : 1);
-            if (first < 0)
-            {
-                return null;
-            }
-
-            // An exchange's second hint becomes a rename without an effect.
-            _calls[^1] = _calls[^1] with { Target = target };
-            _calls[first] = new AnnouncedCall(_calls[first].Path, target, isExchange);
-            _lastRename = _calls.Count;
-            return _calls[first].Path;
-        }
-    }
-
-    /// <summary>Turns the last announced rename from a path into one without an effect.</summary>
-    internal void Retract(TreePath source)
-    {
-        lock (_gate)
-        {
-            int index = _calls.FindLastIndex(call => call.Path == source);
-            if (index >= 0)
-            {
-                _calls[index] = new AnnouncedCall(source, Target: source);
+                (move.IsTargetUnknown, _latest) = (true, null);
+                Count(move.Path, hints: -1, Kind.Deleted);
             }
         }
     }
@@ -150,110 +178,60 @@ internal sealed partial class RemovalLedger(TimeProvider time, int pathsMax = 1_
     /// <param name="isDirectory">Whether the entry was a directory.</param>
     /// <param name="isIndependent">Whether the deletion is unrelated to any other unpublished change.</param>
     /// <param name="mayBeHidden">
-    /// Whether a running hidden call can explain the event. This requires that the path still names the tree's entry,
-    /// and that no earlier event for it was missed.
+    /// Whether a running hidden call can explain the event, which requires that no earlier event was missed.
     /// </param>
-    internal void OnDeleted(TreePath path, bool isDirectory, bool isIndependent, bool mayBeHidden) =>
-        Add(path, hints: -1, isIndependent ? Kind.DeletedIndependently : Kind.Deleted, isDirectory, mayBeHidden);
-
-    internal void OnMovedFrom(TreePath path, bool isDirectory, bool mayBeHidden = false) =>
-        Add(path, hints: -1, Kind.MovedOut, isDirectory, mayBeHidden);
-
-    /// <summary>Records that the last move from a path has ended inside the roots.</summary>
-    internal void OnRenamed(TreePath path, TreePath? target)
+    internal void OnDeleted(TreePath path, bool isDirectory, bool isIndependent, bool mayBeHidden)
     {
         lock (_gate)
         {
-            if (_removals.TryGetValue(path, out Removal removal))
+            Remover remover = Attribute(isDirectory ? HiddenCalls.RemoveDirectory : HiddenCalls.Unlink, mayBeHidden);
+            var deletion = new NameChange(path, remover, _pass, time.GetTimestamp()) { IsDirectory = isDirectory };
+            Add(deletion, hints: -1, isIndependent ? Kind.DeletedIndependently : Kind.Deleted);
+        }
+    }
+
+    /// <param name="path">The path.</param>
+    /// <param name="isDirectory">Whether the entry is a directory.</param>
+    /// <param name="mayBeHidden">As for <see cref="OnDeleted"/>.</param>
+    /// <param name="mayLackTarget">Whether some directory has no watch, so that a target there has no event.</param>
+    /// <returns>The argument for <see cref="OnRenamed"/>.</returns>
+    internal NameChange OnMovedFrom(TreePath path, bool isDirectory, bool mayBeHidden, bool mayLackTarget)
+    {
+        lock (_gate)
+        {
+            var move = new NameChange(path, Attribute(HiddenCalls.Rename, mayBeHidden), _pass, time.GetTimestamp())
             {
-                FileMove? move = !removal.IsDirectory && target is { } to ? AddMove(removal.Arrival, to) : null;
-                _removals[path] = removal with { Last = Kind.Renamed, Pass = _pass, Target = target, Move = move };
+                IsDirectory = isDirectory,
+                IsMove = true,
+                IsTargetUnknown = mayLackTarget,
+            };
+            _hiddenMove = move.Remover == Remover.Hidden ? move : _hiddenMove;
+            Add(move, hints: -1, Kind.Deleted);
+            return move;
+        }
+    }
+
+    /// <summary>Records that a move has ended inside the roots, at a path that is null if it is unknown.</summary>
+    internal void OnRenamed(NameChange move, TreePath? target)
+    {
+        lock (_gate)
+        {
+            (move.Target, move.IsTargetUnknown, _latest) = (target, target is null, null);
+            if (_removals.TryGetValue(move.Path, out Removal removal))
+            {
+                _removals[move.Path] = removal with { Last = Kind.Renamed };
             }
         }
     }
 
-    /// <summary>Returns whether an unpublished event shows a move from a path.</summary>
-    internal bool WasMoved(TreePath path)
+    internal void OnCreated(TreePath path)
     {
         lock (_gate)
         {
-            return _removals.GetValueOrDefault(path).WasMoved;
-        }
-    }
-
-    /// <summary>Returns the new path of each directory that was renamed without a hint before this pass.</summary>
-    internal Dictionary<TreePath, TreePath> ListOutsideRenames()
-    {
-        lock (_gate)
-        {
-            // A hidden rename precedes the announced ones, because it would have waited for their publication.
-            return _removals
-                .Where(each =>
-                    each.Value is { IsDirectory: true, Target: not null } and ({ Hints: < 0 } or { IsHidden: true })
-                    && each.Value.Pass < _pass
-                )
-                .ToDictionary(
-                    static each => each.Key,
-                    each =>
-                        each.Value.IsHidden
-                            ? DirectoryRenames.Trace(each.Value.Target!.Value, Renames.Locate)
-                            : each.Value.Target!.Value
-                );
-        }
-    }
-
-    /// <summary>Returns the kind of process that has removed an entry, or null if there is no record.</summary>
-    /// <remarks>A renamed file may have been deleted under its new name, which <see cref="TraceFile"/> finds.</remarks>
-    internal Remover? FindRemover(TreePath entry, bool isDirectory) => FindRemover(entry, isDirectory, null, out _);
-
-    /// <inheritdoc cref="FindRemover(TreePath, bool)"/>
-    /// <param name="entry">The entry's path.</param>
-    /// <param name="isDirectory">Whether the entry is a directory, whose loss no removal of a file explains.</param>
-    /// <param name="hasArrived">Recognizes a directory that exists elsewhere, so its move explains no loss.</param>
-    /// <param name="isHidden">Whether the entry left its path during a hidden call, which may be a rename.</param>
-    internal Remover? FindRemover(TreePath entry, bool isDirectory, Func<TreePath, bool>? hasArrived, out bool isHidden)
-    {
-        lock (_gate)
-        {
-            // A directory takes its contents along when it moves, but must be empty to be deleted.
-            for (TreePath path = entry; !path.IsEmpty && hasArrived?.Invoke(path) != true; path = path.Parent)
+            if (_removals.GetValueOrDefault(path) is { Last: Kind.DeletedIndependently } removal)
             {
-                if (
-                    _removals.TryGetValue(path, out Removal removal)
-                    && (path == entry ? removal.WasDirectory || !isDirectory : removal.MayHaveMoved)
-                )
-                {
-                    if (path == entry && !isDirectory && removal is { IsDirectory: true, WasFileHidden: true })
-                    {
-                        isHidden = true;
-                        return Remover.Hidden;
-                    }
-
-                    isHidden = removal.IsHidden;
-                    return removal.Remover;
-                }
+                _removals[path] = removal with { Last = Kind.Deleted };
             }
-
-            isHidden = false;
-            return null;
-        }
-    }
-
-    /// <summary>Lists the application's removals.</summary>
-    /// <remarks>
-    /// Even a failed call proves that a file's name was in use again. A directory may have existed all along, so it
-    /// needs an event that preceded the current pass.
-    /// </remarks>
-    internal (TreePath Path, bool IsDirectory)[] ListDeliberate()
-    {
-        lock (_gate)
-        {
-            return
-            [
-                .. _removals
-                    .Where(each => each.Value.Hints >= 0 && (!each.Value.IsDirectory || each.Value.Pass < _pass))
-                    .Select(static each => (each.Key, each.Value.IsDirectory)),
-            ];
         }
     }
 
@@ -265,94 +243,73 @@ internal sealed partial class RemovalLedger(TimeProvider time, int pathsMax = 1_
             return
             [
                 .. _removals
-                    .Where(static each =>
-                        each.Value is { IsOutside: true, IsFinal: true, Last: Kind.DeletedIndependently }
-                    )
+                    .Where(static each => each.Value is { Hints: < 0, IsFinal: true, Last: Kind.DeletedIndependently })
                     .Select(static each => each.Key),
             ];
         }
     }
 
-    internal void OnCreated(TreePath path)
-    {
-        lock (_gate)
-        {
-            if (_removals.TryGetValue(path, out Removal removal))
-            {
-                Kind last = removal.Last == Kind.DeletedIndependently ? Kind.Deleted : removal.Last;
-                _removals[path] = removal with { Last = last, ExistsAgain = true };
-            }
-        }
-    }
-
-    /// <param name="mayLackEvents">Returns whether events in a directory may have been missed.</param>
+    /// <param name="mayLackEvents">Returns whether events at or below a path may have been missed.</param>
     /// <param name="isStored">Returns whether the tree or its trash has an entry for a path.</param>
     internal void BeginPass(Func<TreePath, bool> mayLackEvents, Func<TreePath, bool> isStored)
     {
         lock (_gate)
         {
-            if (_calls.Count >= pathsMax)
+            if (_changes.Count >= pathsMax)
             {
                 Compact(mayLackEvents, isStored);
             }
 
-            (_pass, _captured, Renames) = (_pass + 1, _calls.Count, new DirectoryRenames());
-            foreach (AnnouncedCall call in _lastRename > 0 ? _calls : [])
+            _pass++;
+            _awaited.Clear();
+            _latest = History = new NameHistory();
+            foreach ((NameChange call, CallOutcome outcome) in Merge(mayLackEvents))
             {
-                Renames.Replay(Verify(call, mayLackEvents));
+                History.Replay(call, outcome);
+                _awaited.Remove(call.Path);
+                if (outcome == CallOutcome.NoEffect && call.Target is null)
+                {
+                    _awaited.Add(call.Path, call);
+                }
             }
         }
     }
 
-    /// <summary>Returns whether the application has announced an unpublished rename.</summary>
-    internal bool HasRenames()
+    /// <summary>Returns a history of all recorded changes. Only the thread of the rounds may call this.</summary>
+    /// <param name="mayLackEvents">Returns whether events at or below a path may have been missed.</param>
+    internal NameHistory GetLatestHistory(Func<TreePath, bool> mayLackEvents)
     {
         lock (_gate)
         {
-            return _lastRename > 0;
+            if (_latest is null)
+            {
+                _latest = new NameHistory();
+                foreach ((NameChange call, CallOutcome outcome) in Merge(mayLackEvents))
+                {
+                    _latest.Replay(call, outcome);
+                }
+            }
+
+            return _latest;
         }
     }
 
-    /// <summary>Forgets the calls that preceded the current pass, which is published.</summary>
-    /// <param name="mayLackEvents">Returns whether events in a directory may have been missed.</param>
-    internal void ConfirmCalls(Func<TreePath, bool> mayLackEvents)
+    /// <summary>Forgets the changes that preceded the current pass, which is published.</summary>
+    internal void Confirm()
     {
         lock (_gate)
         {
             // A hint whose event was missed, or whose rename failed, must not be matched with a later deletion.
-            IEnumerable<TreePath> unmatched = _calls
-                .Take(_captured)
-                .Where(call => (call.Target ?? call.FileTarget) is not null || mayLackEvents(call.Path.Parent))
-                .Select(static call => call.Path)
-                .Except(_calls.Skip(_captured).Select(static call => call.Path));
-            foreach (TreePath path in unmatched.Where(path => _removals.GetValueOrDefault(path).Hints > 0))
+            Forget(change => change.Pass < _pass && _awaited.GetValueOrDefault(change.Path) != change);
+            foreach ((TreePath path, Removal removal) in _removals)
             {
-                _removals.Remove(path);
-            }
-
-            _arrivals = _arrivals.Where(each => each.Value.Pass == _pass).ToDictionary();
-            _calls.RemoveRange(0, _captured);
-            _calls.TrimExcess();
-            (_captured, _lastRename) = (0, Math.Max(0, _lastRename - _captured));
-        }
-    }
-
-    /// <summary>Forgets the events of a path if they preceded the current pass, which is published.</summary>
-    internal void Confirm(TreePath path)
-    {
-        lock (_gate)
-        {
-            if (_removals.TryGetValue(path, out Removal removal) && removal.Pass < _pass)
-            {
-                _removals.Remove(path);
-                if (removal.Hints > 0)
+                if (removal.Pass < _pass && !(removal.Hints > 0 && _awaited.ContainsKey(path)))
                 {
-                    _removals[path] = new Removal(1, Kind.Announced, removal.Timestamp, removal.Pass, WasMoved: false)
-                    {
-                        WasDirectory = removal.WasDirectory,
-                    };
+                    _removals.Remove(path);
                 }
             }
+
+            (History, _droppedIn) = (new NameHistory(), _droppedIn == _pass ? _pass : null);
         }
     }
 
@@ -371,9 +328,10 @@ internal sealed partial class RemovalLedger(TimeProvider time, int pathsMax = 1_
                 Array.ForEach(recent, each => _removals[each.Key] = each.Value with { IsFinal = true });
             }
 
+            Forget(change => HasExpired(change.Timestamp));
             foreach ((TreePath path, Removal removal) in _removals)
             {
-                if (time.GetElapsedTime(removal.Timestamp) > unpublished + Trash.QuietPeriod)
+                if (HasExpired(removal.Timestamp))
                 {
                     _removals.Remove(path);
                 }
@@ -384,147 +342,93 @@ internal sealed partial class RemovalLedger(TimeProvider time, int pathsMax = 1_
                 _removals.TrimExcess();
             }
         }
+
+        // The age is negative after the wall clock has been set back.
+        bool HasExpired(long timestamp) =>
+            time.GetElapsedTime(timestamp) - Trash.QuietPeriod is var age && age > unpublished && age > TimeSpan.Zero;
     }
 
-    // A rename that should have had an event, but had none, has had no effect so far.
-    private AnnouncedCall Verify(AnnouncedCall call, Func<TreePath, bool> mayLackEvents) =>
-        call switch
-        {
-            { Target: null, FileTarget: null } => call,
-            _ when WasMoved(call.Path) => call,
-            { Target: not null } => mayLackEvents(call.Path.Parent) ? call : call with { Target = call.Path },
+    private IEnumerable<(NameChange Change, CallOutcome Outcome)> Merge(Func<TreePath, bool> mayLackEvents) =>
+        NameJournal.Merge(_changes, _droppedIn is null ? mayLackEvents : static _ => true);
 
-            // The events of a database are ignored until its release, which requests a scan of its path.
-            _ => mayLackEvents(call.Path) ? call : call with { FileTarget = call.Path },
-        };
-
-    // Forgets the removals of files that were never published, which accumulate while publications fail.
+    // Forgets the calls on files that were never published, which accumulate while publications fail.
     private void Compact(Func<TreePath, bool> mayLackEvents, Func<TreePath, bool> isStored)
     {
-        var renames = new DirectoryRenames();
-        AnnouncedCall[] calls = [.. _calls];
-        _calls.Clear();
-        foreach ((int index, AnnouncedCall call) in calls.Index())
+        var history = new NameHistory(isStored);
+        (NameChange, CallOutcome)[] calls = [.. Merge(mayLackEvents)];
+        Forget(static _ => true);
+        foreach ((NameChange call, CallOutcome outcome) in calls)
         {
-            // Further hints can still turn the last two calls into a rename.
-            if (
-                index >= calls.Length - 2
-                || call is not { Target: null, IsDirectory: false }
-                || renames.AffectsRenamedFile(call.Path)
-                || (renames.FindFileOrigin(call.Path) is { } origin && isStored(origin))
-            )
+            if (history.Replay(call, outcome) || call == _hints.Previous || call == _hints.Last)
             {
-                renames.Replay(Verify(call, mayLackEvents));
-                _calls.Add(call);
+                call.HadEvent = outcome == CallOutcome.Succeeded;
+                Append(call);
             }
-            else if (
-                _removals.GetValueOrDefault(call.Path) is { Hints: >= 0, WasDirectory: false }
-                && !isStored(call.Path)
-            )
+            else if (_removals.GetValueOrDefault(call.Path).Hints > 0)
             {
                 _removals.Remove(call.Path);
             }
         }
-
-        _lastRename = _calls.FindLastIndex(static call => (call.Target ?? call.FileTarget) is not null) + 1;
     }
 
-    private void MarkDirectory(TreePath path)
+    private Remover Attribute(HiddenCalls cause, bool mayBeHidden) =>
+        mayBeHidden && (_hidden & cause) != 0 ? Remover.Hidden : Remover.Outside;
+
+    private void Add(NameChange change, int hints, Kind? kind)
     {
-        if (_removals.TryGetValue(path, out Removal removal))
+        // The trash keeps an entry that has no record, so only the application's calls are indispensable.
+        if (change.Remover == Remover.Outside && _changes.Count >= pathsMax)
         {
-            _removals[path] = removal with { WasDirectory = true };
+            _droppedIn = _pass;
+        }
+        else
+        {
+            Append(change);
         }
 
-        if (_calls is [.., var last] && last.Path == path)
+        if (change.Remover == Remover.Hidden && _removals.GetValueOrDefault(change.Path).Hints <= 0)
         {
-            _calls[^1] = last with { IsDirectory = true };
+            // The hidden call counts as the event's hint, unless the entry may have been deleted at an unknown target.
+            _hiddenEventAt = change.Timestamp;
+            _removals.Remove(change.Path);
+            hints = change.IsTargetUnknown ? hints : 0;
+        }
+
+        Count(change.Path, hints, kind);
+    }
+
+    private void Append(NameChange change)
+    {
+        _changes.Add(change);
+        _callCount += change.Remover == Remover.Outside ? 0 : 1;
+        _latest = null;
+    }
+
+    private void Forget(Predicate<NameChange> isObsolete)
+    {
+        if (_changes.RemoveAll(isObsolete) > 0)
+        {
+            _changes.TrimExcess();
+            (_callCount, _latest) = (_changes.Count(static each => each.Remover != Remover.Outside), null);
         }
     }
 
-    private void Add(TreePath path, int hints, Kind? kind, bool? isDirectory, bool mayBeHidden = false)
+    private void Count(TreePath path, int hints, Kind? kind)
     {
-        lock (_gate)
+        _removals.Remove(path, out Removal old);
+        int balance = Math.Min(old.Hints + hints, 1);
+        if (balance != 0 && _removals.Count < pathsMax)
         {
-            // The trash keeps an entry that has no record, so only a hint is indispensable.
-            if (_removals.TryGetValue(path, out Removal old) || hints > 0 || _removals.Count < pathsMax)
-            {
-                HiddenCalls cause =
-                    kind == Kind.MovedOut ? HiddenCalls.Rename
-                    : isDirectory == true ? HiddenCalls.RemoveDirectory
-                    : HiddenCalls.Unlink;
-                bool isHidden = mayBeHidden && old.Hints <= 0 && (_hidden & cause) != 0;
-                _hiddenEventAt = isHidden ? time.GetTimestamp() : _hiddenEventAt;
-                _hiddenMove = isHidden && kind == Kind.MovedOut && isDirectory == true ? path : _hiddenMove;
-                FileMove? arrival = kind is null
-                    ? old.Arrival
-                    : TakeArrival(path, isHidden, isAnnounced: old.Hints > 0);
-                _removals[path] = new Removal(
-                    isHidden ? 0 : Math.Min(old.Hints + hints, 1),
-                    kind ?? old.Last,
-                    time.GetTimestamp(),
-                    kind is null ? old.Pass : _pass,
-                    old.WasMoved || kind == Kind.MovedOut
-                )
-                {
-                    IsHidden = kind is null ? old.IsHidden : isHidden,
-                    WasHidden = old.WasHidden || isHidden,
-                    WasFileHidden = isDirectory == false ? isHidden : old.WasFileHidden,
-                    IsDirectory = isDirectory ?? old.IsDirectory,
-                    WasDirectory = old.WasDirectory || isDirectory == true,
-                    Target = kind is null ? old.Target : null,
-                    Arrival = arrival,
-                    Move = kind is null ? old.Move : null,
-                    ExistsAgain = kind is null && old.ExistsAgain,
-                };
-            }
+            _removals[path] = new Removal(balance, kind ?? old.Last, time.GetTimestamp(), _pass);
         }
     }
 
     // Hints is the number of hints minus the number of events. A second hint in a row shows that the first had no
-    // event, so the maximum is 1. Pass is that of the last event.
-    private readonly record struct Removal(int Hints, Kind Last, long Timestamp, long Pass, bool WasMoved)
+    // event, so the maximum is 1.
+    private readonly record struct Removal(int Hints, Kind Last, long Timestamp, long Pass)
     {
         internal bool IsFinal { get; init; }
 
-        /// <summary>Whether the last event coincided with a hidden call, which then counts as its hint.</summary>
-        internal bool IsHidden { get; init; }
-
-        /// <summary>Whether any event coincided with a hidden call.</summary>
-        internal bool WasHidden { get; init; }
-
-        /// <summary>Whether the last event about a file was hidden. A directory may have used the name since.</summary>
-        internal bool WasFileHidden { get; init; }
-
-        /// <summary>Whether the last event was about a directory.</summary>
-        internal bool IsDirectory { get; init; }
-
-        /// <summary>Whether any event or hint was about a directory.</summary>
-        internal bool WasDirectory { get; init; }
-
-        internal bool ExistsAgain { get; init; }
-
-        /// <summary>The new path, if the last event was a rename.</summary>
-        internal TreePath? Target { get; init; }
-
-        /// <summary>The rename that had brought the file of the last event to this path.</summary>
-        internal FileMove? Arrival { get; init; }
-
-        /// <summary>The last event, if it was the rename of a file.</summary>
-        internal FileMove? Move { get; init; }
-
-        /// <summary>Whether the hints lack the call that caused the last event.</summary>
-        internal bool IsUnannounced => Hints < 0 || IsHidden;
-
-        internal bool IsRecent => IsOutside && !IsFinal;
-
-        internal bool IsOutside => Hints < 0 && Last != Kind.Renamed;
-
-        internal Remover Remover =>
-            IsOutside ? Remover.Outside
-            : IsHidden && Last != Kind.Renamed ? Remover.Hidden
-            : Remover.Application;
-
-        internal bool MayHaveMoved => WasDirectory && (WasMoved || Hints > 0);
+        internal bool IsRecent => Hints < 0 && Last != Kind.Renamed && !IsFinal;
     }
 }

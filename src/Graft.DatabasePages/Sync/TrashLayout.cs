@@ -65,11 +65,15 @@ internal sealed class TrashLayout(ITreeReader tree, bool isUndecided)
     }
 
     /// <summary>Reserves a place for an entry of a root. No later call may name a path inside that place.</summary>
+    /// <param name="path">The entry's last path.</param>
+    /// <param name="original">The entry's path in the tree.</param>
+    /// <param name="isDirectory">Whether the entry is a directory.</param>
+    /// <param name="isTaken">Whether another file has the path in its root, and would prevent a restoration.</param>
     /// <returns>The given path or a spare one, or null if that is too long.</returns>
-    internal TreePath? Reserve(TreePath path, TreePath original, bool isDirectory)
+    internal TreePath? Reserve(TreePath path, TreePath original, bool isDirectory, bool isTaken)
     {
         AddDirectory(path.Parent, original.Parent);
-        if (Find(path) is { IsDirectory: true } or { IsReserved: true })
+        if (isTaken || Find(path) is { IsDirectory: true } or { IsReserved: true })
         {
             path = FindSpare(path);
             if (!Fits(original, path))
@@ -77,8 +81,9 @@ internal sealed class TrashLayout(ITreeReader tree, bool isUndecided)
                 return null;
             }
         }
-        else if (isDirectory)
+        else if (isDirectory || Find(path)?.Stored != Trash.PathOf(original))
         {
+            // A file replaces only its own earlier version, not one that a rename has given the same path.
             MoveFileAside(path);
         }
 

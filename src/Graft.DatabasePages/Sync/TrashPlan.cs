@@ -13,7 +13,6 @@ internal sealed class TrashPlan
     private readonly Trash _trash;
     private readonly bool _keepsEntries;
     private readonly bool _delays;
-    private readonly Dictionary<TreePath, TreePath> _outsideRenames;
 
     // The paths whose entries in the trash are deleted.
     private readonly HashSet<TreePath> _removed = [];
@@ -32,7 +31,6 @@ internal sealed class TrashPlan
         (_tree, _draft, _tracker, _trash) = (context.Tree, draft, tracker, trash);
         bool isUndecided = trash.IsUndecided;
         (_keepsEntries, _delays) = (isUndecided || !wasRefused, context.HasOldMembers());
-        _outsideRenames = tracker.Removals.ListOutsideRenames();
         Layout = new TrashLayout(_tree, isUndecided);
     }
 
@@ -63,7 +61,12 @@ internal sealed class TrashPlan
 
     private int KeptAmbiguous { get; set; }
 
-    private DirectoryRenames Renames => _tracker.Removals.Renames;
+    private NameHistory History => _tracker.Removals.History;
+
+    /// <summary>Returns whether a file was renamed and then lost, so that a new file must not overwrite it.</summary>
+    internal bool KeepsRenamed(TreePath file) =>
+        History.Find(file, isDirectory: false) is { IsRenamed: true, IsReplaced: false } fate
+        && fate.FindFileRemover(HasFile) == Remover.Outside;
 
     /// <param name="removed">The entries that leave their roots, with everything that remains inside them.</param>
     /// <param name="moved">The nodes that have moved.</param>
@@ -114,7 +117,9 @@ internal sealed class TrashPlan
     // Finds what must be kept of an entry. Returns the number of entries if they can all move together.
     private int? Collect(TreePath path, TreeEntry entry, Remover ofParent, List<Kept> kept, List<Kept> ambiguous)
     {
-        (TreePath last, bool isDirectory) = (Locate(path), entry.Kind == TreeEntryKind.Directory);
+        // A renamed file returns under its published name, because the tree may lack the writes before the rename.
+        bool isDirectory = entry.Kind == TreeEntryKind.Directory;
+        TreePath last = isDirectory ? Locate(path) : Locate(path.Parent).Child(path.Name.Span);
         Remover remover = FindRemover(path, last, isDirectory, ofParent);
         if (remover != Remover.Outside && Layout.IsDirectory(path) == isDirectory)
         {
@@ -125,7 +130,7 @@ internal sealed class TrashPlan
             remover == Remover.Outside
             && _keepsEntries
             && entry.Kind != TreeEntryKind.Database
-            && !HasSuccessor(last, isDirectory)
+            && (!HasSuccessor(last, isDirectory) || (!isDirectory && KeepsRenamed(path)))
             && !_tracker.Databases.Owns(path)
             && (last == path || !_tracker.IsIgnored(last, isDirectory))
             && Layout.CheckLength(last);
@@ -158,44 +163,17 @@ internal sealed class TrashPlan
         return count;
     }
 
-    private Remover FindRemover(TreePath path, TreePath last, bool isDirectory, Remover ofParent)
-    {
-        if (Trace(path) is { } ofRenamed)
+    private Remover FindRemover(TreePath path, TreePath last, bool isDirectory, Remover ofParent) =>
+        History.Find(path, isDirectory) switch
         {
-            return ofRenamed;
-        }
-
-        // A hidden call explains only an event at an entry's published path. Without such an event, the call may have
-        // failed or removed any other name, so the entry is kept.
-        Remover? atPath = _tracker.Removals.FindRemover(path, isDirectory, HasArrived, out bool isHidden);
-        return Renames.IsRemoved(path, isDirectory) switch
-        {
-            true => Remover.Application,
-
-            // The replayed hints lack the calls of hidden processes.
-            false => isHidden ? atPath!.Value : Remover.Outside,
-            null when ofParent == Remover.Application => ofParent,
-            null => atPath ?? FindAtLast() ?? (_trash.IsReleased(path) ? Remover.Application : Remover.Outside),
+            { Remover: { } remover } => remover,
+            { IsRenamed: true } fate when !isDirectory => fate.FindFileRemover(HasFile),
+            { IsRenamed: true } => _tracker.IsIgnored(last, isDirectory) ? Remover.Application : Remover.Outside,
+            _ => ofParent == Remover.Application || _trash.IsReleased(path) ? Remover.Application : Remover.Outside,
         };
 
-        Remover? FindAtLast() =>
-            last != path
-            && _tracker.Removals.FindRemover(last, isDirectory, null, out bool wasHidden) is { } remover
-            && !wasHidden
-                ? Trace(last) ?? remover
-                : null;
-
-        // A renamed file returns under its published name, because the tree may lack its last writes before the rename.
-        Remover? Trace(TreePath file) =>
-            isDirectory
-                ? null
-                : _tracker.Removals.TraceFile(file, place =>
-                    HasSuccessor(place, isDirectory: false) || _tracker.IsIgnored(place, isDirectory: false)
-                );
-
-        bool HasArrived(TreePath above) =>
-            _outsideRenames.ContainsKey(above) || _draft.FindByOrigin(above) is { IsMoved: true };
-    }
+    private bool HasFile(TreePath path) =>
+        HasSuccessor(path, isDirectory: false) || _tracker.IsIgnored(path, isDirectory: false);
 
     // Returns the number of entries at and below a path, or null if the trash can't hold them all.
     private int? CountMovable(TreePath path, TreeEntry entry) =>
@@ -206,7 +184,7 @@ internal sealed class TrashPlan
             : ListRemaining(path).Aggregate((int?)1, (count, child) => count + CountMovable(child.Path, child.Entry));
 
     // The hidden removal of a directory doesn't explain what outside processes have deleted from it before.
-    private void RemoveFromTrash(TreePath path, Remover? remover)
+    private void RemoveFromTrash(TreePath path, Remover remover)
     {
         if (remover != Remover.Hidden || _tree.List(Trash.PathOf(path)).Count == 0)
         {
@@ -242,25 +220,31 @@ internal sealed class TrashPlan
     // Applies the application's deletions and all renames to the trash.
     private void Follow(DraftNode[] moved)
     {
-        foreach ((TreePath path, bool isDirectory) in _tracker.Removals.ListDeliberate())
+        HashSet<TreePath> directories =
+        [
+            .. from node in moved where node.Status.Kind == LocalKind.Directory select node.Origin!.Value,
+        ];
+        foreach ((TreePath path, bool isDirectory) in History.Origins)
         {
-            if (Renames.IsRemoved(path, isDirectory) is null && Layout.IsDirectory(path) == isDirectory)
+            if (Layout.IsDirectory(path) != isDirectory)
             {
-                RemoveFromTrash(path, _tracker.Removals.FindRemover(path, isDirectory));
+                continue;
+            }
+
+            // The rename of a file shows that its name was in use again.
+            EntryFate fate = History.Find(path, isDirectory);
+            if (fate.Remover is not null || (fate.IsRenamed && !isDirectory))
+            {
+                RemoveFromTrash(path, fate.Remover ?? Remover.Application);
+            }
+
+            if (isDirectory && fate.IsRenamed && !_removed.Contains(path))
+            {
+                directories.Add(path);
             }
         }
 
-        _removed.UnionWith(
-            Renames.Paths.Where(path =>
-                Layout.IsDirectory(path) is { } isDirectory && Renames.IsRemoved(path, isDirectory) == true
-            )
-        );
-        var renamed = Renames
-            .Paths.Where(path =>
-                Renames.Locate(path) is not null && Renames.IsRemoved(path, isDirectory: true) == false
-            )
-            .Union(moved.Select(static node => node.Origin!.Value))
-            .Union(_outsideRenames.Keys)
+        var renamed = directories
             .Where(path => Layout.IsDirectory(path) == true)
             .ToDictionary(static path => path, Locate);
         Layout.Follow(_removed, renamed);
@@ -285,7 +269,7 @@ internal sealed class TrashPlan
                 PlanMove(child, last.Child(child.Name.Span), entry.Kind == TreeEntryKind.Directory);
             }
         }
-        else if (Layout.Reserve(last, path, isDirectory) is { } place)
+        else if (Layout.Reserve(last, path, isDirectory, isTaken: HasSuccessor(last, isDirectory)) is { } place)
         {
             Moves.Add(new(path, batch => batch.TryAddMove(path, Trash.PathOf(place))));
             _handled.Add(path);
@@ -311,12 +295,10 @@ internal sealed class TrashPlan
         }
     }
 
-    // Returns the last path that an entry had. The draft doesn't move a directory that is gone or mostly emptied.
-    private TreePath Locate(TreePath path) =>
-        DirectoryRenames.Trace(path, each =>
-            _draft.FindByOrigin(each)?.Path
-            ?? Renames.Locate(each)
-            ?? (_outsideRenames.TryGetValue(each, out TreePath to) ? to : (TreePath?)null)
+    // Returns the last path that a directory had. The draft doesn't move one that is gone or mostly emptied.
+    private TreePath Locate(TreePath directory) =>
+        NameHistory.Trace(directory, each =>
+            _draft.FindByOrigin(each) is { Status.Kind: LocalKind.Directory } node ? node.Path : History.Locate(each)
         );
 
     private DraftNode? FindNode(TreePath path) => path.IsEmpty ? _draft.Top : FindNode(path.Parent)?.Find(path);

@@ -106,10 +106,8 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
         long before = _sync.SentBytes;
 
-        _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/album"));
-        _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/b"));
-        _files.Rename(album, AddDirectory("new"), "album");
-        _files.Rename(b, album, "b");
+        RenameAsApplication(album, "album", AddDirectory("new"));
+        RenameAsApplication(b, "b", album);
         await CommitKeepingAsync((a, "r/album/a"), (b, "r/b"));
 
         Assert.Equal(before, _sync.SentBytes);

@@ -385,21 +385,21 @@ public sealed partial class DirectorySyncTests
         var ledger = new RemovalLedger(_clock, pathsMax: 2);
         TreePath[] stored = [TreePath.Of("r/a/own"), TreePath.Of("r/a/wiped"), TreePath.Of("r/file")];
         Remove("r/1", "r/2", "r/file", "r/a");
-        ledger.AnnounceTarget(TreePath.Of("r/b"), isExchange: false);
-        ledger.OnMovedFrom(TreePath.Of("r/a"), isDirectory: true);
+        ledger.AnnounceTarget(TreePath.Of("r/b"), FileHint.RenamingTo);
+        ledger.OnMovedFrom(TreePath.Of("r/a"), isDirectory: true, mayBeHidden: false, mayLackTarget: false);
         Remove("r/b/own", "r/3", "r/4");
 
         ledger.BeginPass(static _ => false, path => stored.Contains(path));
 
-        Assert.Equal(TreePath.Of("r/b"), ledger.Renames.Locate(TreePath.Of("r/a")));
-        Assert.True(ledger.Renames.IsRemoved(stored[0], isDirectory: false));
-        Assert.False(ledger.Renames.IsRemoved(stored[1], isDirectory: false));
-        Assert.Equal(Remover.Application, ledger.FindRemover(stored[2], isDirectory: false));
-        Assert.Null(ledger.FindRemover(TreePath.Of("r/1"), isDirectory: false));
-        Assert.DoesNotContain(TreePath.Of("r/1"), ledger.Renames.Paths);
+        NameHistory history = ledger.History;
+        Assert.Equal(TreePath.Of("r/b"), history.Locate(TreePath.Of("r/a")));
+        Assert.Equal(
+            [Remover.Application, null, Remover.Application],
+            stored.Select(path => history.Find(path, isDirectory: false).Remover)
+        );
+        Assert.DoesNotContain((TreePath.Of("r/1"), false), history.Origins);
 
-        void Remove(params string[] paths) =>
-            Array.ForEach(paths, path => ledger.Announce(TreePath.Of(path), FileHint.Removing));
+        void Remove(params string[] paths) => Array.ForEach(paths, path => ledger.Announce(TreePath.Of(path)));
     }
 
     [Fact]

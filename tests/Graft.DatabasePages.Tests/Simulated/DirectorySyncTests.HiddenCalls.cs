@@ -382,6 +382,10 @@ public sealed partial class DirectorySyncTests
 
     [Theory]
     [InlineData(384)]
+    [InlineData(828)]
+    [InlineData(1161)]
+    [InlineData(2190)]
+    [InlineData(2376)]
     [MemberData(nameof(WipeSeeds))]
     public async Task A_failover_undoes_no_deletion_or_rename_of_a_hidden_process(int seed)
     {

@@ -145,15 +145,17 @@ public sealed partial class DirectorySyncTests
         foreach (string call in (string[])["kept b", "b c", "gone d", "d", "new e", "new e", "1", "2"])
         {
             TreePath[] paths = [.. call.Split(' ').Select(static name => TreePath.Of($"r/{name}"))];
-            ledger.Announce(paths[0], FileHint.Removing);
-            Array.ForEach(paths[1..], ledger.AnnounceFileTarget);
+            ledger.Announce(paths[0]);
+            Array.ForEach(paths[1..], target => ledger.AnnounceTarget(target, FileHint.RenamingFileTo));
         }
 
         ledger.BeginPass(static _ => true, static path => path.ToString() is "r/kept" or "r/gone");
 
         Assert.Equal(6, ledger.CallCount);
-        Assert.Equal(Remover.Outside, ledger.TraceFile(TreePath.Of("r/kept"), static _ => false));
-        Assert.Null(ledger.TraceFile(TreePath.Of("r/gone"), static _ => false));
+        Assert.Equal((Remover.Outside, Remover.Application), (FindRemover("r/kept"), FindRemover("r/gone")));
+
+        Remover FindRemover(string file) =>
+            ledger.History.Find(TreePath.Of(file), isDirectory: false).FindFileRemover(static _ => false);
     }
 
     [Theory]

@@ -40,7 +40,7 @@ internal sealed class ModelFileSystem : ILocalTree
 
     internal ModelInode Root => Roots[0];
 
-    internal int QueueLimit { get; init; } = int.MaxValue;
+    internal int QueueLimit { get; set; } = int.MaxValue;
 
     internal int WatchLimit { get; set; } = int.MaxValue;
 

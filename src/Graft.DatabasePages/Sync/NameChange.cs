@@ -1,0 +1,50 @@
+namespace Graft.DatabasePages;
+
+/// <summary>A hint or an event that shows an entry leaving its path.</summary>
+/// <param name="path">The path at the time of the change.</param>
+/// <param name="remover"><see cref="Remover.Application"/> for a hint, and another value for an event.</param>
+/// <param name="pass">The last pass that began before the change was recorded.</param>
+/// <param name="timestamp">The time when the change was recorded.</param>
+internal sealed class NameChange(TreePath path, Remover remover, long pass, long timestamp)
+{
+    internal TreePath Path => path;
+
+    internal Remover Remover => remover;
+
+    internal long Pass => pass;
+
+    internal long Timestamp => timestamp;
+
+    internal bool IsHint => remover == Remover.Application;
+
+    internal bool IsDirectory { get; set; }
+
+    /// <summary>Whether the event is that of a rename, even if the entry has left the roots.</summary>
+    internal bool IsMove { get; init; }
+
+    /// <summary>The new path, if it is inside the roots.</summary>
+    internal TreePath? Target { get; set; }
+
+    /// <summary>Whether the rename may have a target inside the roots whose event was missed.</summary>
+    internal bool IsTargetUnknown { get; set; }
+
+    /// <summary>Whether the target's entry gets this path.</summary>
+    internal bool IsExchange { get; set; }
+
+    /// <summary>Whether this is the second hint of an exchange, which only accounts for the second event.</summary>
+    internal bool IsRedundant { get; set; }
+
+    /// <summary>Whether the directory's events were already incomplete when the hint arrived.</summary>
+    internal bool WasUnwatched { get; init; }
+
+    /// <summary>Whether the hint had an event, which has been discarded to save memory.</summary>
+    internal bool HadEvent { get; set; }
+
+    /// <summary>Whether the event shows a move but no target, so that it fits any hint for its path.</summary>
+    internal bool LacksTarget => IsMove && Target is null;
+
+    /// <summary>Returns whether the call of this hint can have caused an event at its path.</summary>
+    internal bool Explains(NameChange change) =>
+        (IsExchange || IsRedundant || IsDirectory == change.IsDirectory)
+        && (change.LacksTarget || change.Target == Target);
+}

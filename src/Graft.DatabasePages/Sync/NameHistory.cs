@@ -1,0 +1,262 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Follows the published entries through the calls of a <see cref="NameJournal"/>. Not thread-safe.</summary>
+/// <remarks>
+/// An entry that an outside process deletes keeps its name here, and follows later renames as it would in the trash.
+/// An outside deletion therefore needs no event, and a name can have both a file and a directory. Queries take the
+/// <i>origin</i>, which is the path that an entry had at the last publication.
+/// </remarks>
+/// <param name="isStored">Returns whether the tree or its trash has an entry for an origin.</param>
+internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
+{
+    private readonly Entry _top = new(default(TreePath), isDirectory: true);
+    private readonly Dictionary<(TreePath Path, bool IsDirectory), Entry> _byOrigin = [];
+
+    /// <summary>The entries that the calls have named, and the directories above them.</summary>
+    internal IEnumerable<(TreePath Path, bool IsDirectory)> Origins => _byOrigin.Keys;
+
+    /// <summary>Returns the current path of any entry, which follows the nearest directory that has moved.</summary>
+    /// <param name="path">The entry.</param>
+    /// <param name="locate">Returns the current path of an entry that has itself moved, or else null.</param>
+    internal static TreePath Trace(TreePath path, Func<TreePath, TreePath?> locate) =>
+        path.IsEmpty ? path : locate(path) ?? Trace(path.Parent, locate).Child(path.Name.Span);
+
+    /// <returns>False if the call concerns only files that aren't stored.</returns>
+    internal bool Replay(NameChange call, CallOutcome outcome)
+    {
+        if (call.IsRedundant)
+        {
+            return true;
+        }
+
+        Entry entry = Resolve(call.Path, call.IsDirectory);
+        if (call.Target is not { } target)
+        {
+            Remove(entry, call, outcome);
+        }
+        else if (outcome != CallOutcome.NoEffect && !target.IsAtOrBelow(call.Path) && !call.Path.IsAtOrBelow(target))
+        {
+            if (call.IsExchange)
+            {
+                Exchange(Resolve(call.Path, isDirectory: true), Resolve(target, isDirectory: true), outcome);
+                Exchange(Resolve(call.Path, isDirectory: false), Resolve(target, isDirectory: false), outcome);
+                return true;
+            }
+
+            Rename(entry, Resolve(target, call.IsDirectory), outcome);
+            entry.IsRenamedFromOutside |= call.Remover == Remover.Outside;
+        }
+
+        return call.IsDirectory || call.IsExchange || entry.IsStored;
+    }
+
+    /// <summary>Returns the current path of a directory that was a rename's source or target, or else null.</summary>
+    internal TreePath? Locate(TreePath origin) =>
+        _byOrigin.GetValueOrDefault((origin, true))?.Latest is { IsRenamed: true } entry ? entry.Path : null;
+
+    internal EntryFate Find(TreePath origin, bool isDirectory)
+    {
+        if (!_byOrigin.TryGetValue((origin, isDirectory), out Entry? published))
+        {
+            TreePath above = origin.Parent;
+            while (!above.IsEmpty && !_byOrigin.ContainsKey((above, true)))
+            {
+                above = above.Parent;
+            }
+
+            Entry? directory = _byOrigin.GetValueOrDefault((above, true));
+            return new EntryFate(Trace(origin.Parent, Locate).Child(origin.Name.Span), FindAbove(directory, false))
+            {
+                IsInOutsideRename = IsInOutsideRename(directory),
+            };
+        }
+
+        Entry entry = published.Latest;
+        Entry? other = entry.IfFailed is { IsRenamed: true } or { Remover: not null } ? entry.IfFailed.Latest : null;
+        return new EntryFate(entry.Path, FindRemover(entry) ?? other?.Remover)
+        {
+            IsRenamed = entry.IsRenamed,
+            IsConfirmed = entry.IsConfirmed,
+            IsReplaced = entry != published,
+            IsTargetUnknown = entry.IsTargetUnknown,
+            IsInOutsideRename = IsInOutsideRename(entry.Parent),
+            OtherPath = other is { IsTargetUnknown: false } ? other.Path : null,
+        };
+    }
+
+    private static bool IsInOutsideRename(Entry? directory) =>
+        directory?.Latest is { } above && (above.IsRenamedFromOutside || IsInOutsideRename(above.Parent));
+
+    private static Remover? FindRemover(Entry entry) => entry.Remover ?? FindAbove(entry.Parent, entry.IsMissing);
+
+    // A hidden call may only have coincided with an event, so it explains no earlier deletion inside its directory.
+    private static Remover? FindAbove(Entry? directory, bool isMissing)
+    {
+        for (Entry? above = directory?.Latest; above is not null; above = above.Parent?.Latest)
+        {
+            if (above.Remover == Remover.Application || (above.IsMovedOut && !isMissing))
+            {
+                return above.Remover;
+            }
+
+            isMissing |= above.IsMissing || above.Remover is not null;
+        }
+
+        return null;
+    }
+
+    private static void Remove(Entry entry, NameChange call, CallOutcome outcome)
+    {
+        if (call.Remover == Remover.Outside)
+        {
+            entry.IsMissing = true;
+        }
+        else if (call is { Remover: Remover.Hidden, IsTargetUnknown: true })
+        {
+            entry.Vacate();
+            entry.OnRenamed(outcome);
+            entry.IsTargetUnknown = true;
+        }
+        else if (outcome != CallOutcome.NoEffect)
+        {
+            entry.Vacate();
+            (entry.Remover, entry.IsMovedOut) = (call.Remover, call.IsMove);
+        }
+        else if (!call.IsDirectory)
+        {
+            // The event may have been ignored or published already. A later rename shows that the call has failed.
+            entry.Remover = call.Remover;
+        }
+    }
+
+    private static void Rename(Entry entry, Entry replaced, CallOutcome outcome)
+    {
+        Entry next = entry.Vacate();
+        entry.PutAt(replaced.Parent!, replaced.Name);
+        entry.OnRenamed(outcome);
+        entry.IsStored |= replaced.IsStored;
+
+        // The replacement's contents may never be published. A directory keeps what outside processes deleted from it.
+        replaced.Replacement = entry;
+
+        // The supervisor reports the failure of only a directory's rename.
+        if (outcome == CallOutcome.Unknown && !entry.IsDirectory)
+        {
+            entry.IfFailed = next;
+            next.IsStored = entry.IsStored;
+        }
+    }
+
+    private static void Exchange(Entry one, Entry other, CallOutcome outcome)
+    {
+        (Entry parent, TreePath name) = (one.Parent!, one.Name);
+        one.PutAt(other.Parent!, other.Name);
+        other.PutAt(parent, name);
+        one.OnRenamed(outcome);
+        other.OnRenamed(outcome);
+    }
+
+    private Entry Resolve(TreePath path, bool isDirectory)
+    {
+        if (path.IsEmpty)
+        {
+            return _top;
+        }
+
+        (Entry parent, TreePath name) = (Resolve(path.Parent, isDirectory: true), new TreePath(path.Name));
+        if (parent.Children?.GetValueOrDefault((name, isDirectory)) is not { } entry)
+        {
+            entry = new Entry(parent.Origin?.Child(name.Bytes.Span), isDirectory);
+            entry.PutAt(parent, name);
+            if (entry.Origin is { } origin)
+            {
+                _byOrigin.Add((origin, isDirectory), entry);
+                entry.IsStored = isStored?.Invoke(origin) ?? true;
+            }
+        }
+
+        return entry;
+    }
+
+    // An entry without an origin was created after the last publication, if it exists at all.
+    private sealed class Entry(TreePath? origin, bool isDirectory)
+    {
+        internal TreePath? Origin => origin;
+
+        internal bool IsDirectory => isDirectory;
+
+        internal Dictionary<(TreePath Name, bool IsDirectory), Entry>? Children { get; private set; }
+
+        internal Entry? Parent { get; private set; }
+
+        internal TreePath Name { get; private set; }
+
+        internal TreePath Path => Parent?.Latest.Path.Child(Name.Bytes.Span) ?? default;
+
+        /// <summary>The entry that a rename has put in this one's place, and whose fate this one shares.</summary>
+        internal Entry? Replacement { get; set; }
+
+        /// <summary>The last of the replacements, or else this entry.</summary>
+        internal Entry Latest
+        {
+            get
+            {
+                Entry latest = this;
+                while (latest.Replacement is { } next)
+                {
+                    latest = next;
+                }
+
+                // Shortens the chain, which is as long as the number of times that a file was replaced.
+                for (Entry each = this; each.Replacement is { } next; each = next)
+                {
+                    each.Replacement = latest;
+                }
+
+                return latest;
+            }
+        }
+
+        /// <summary>The next file at the old name. A call on that file suggests that the last rename failed.</summary>
+        internal Entry? IfFailed { get; set; }
+
+        internal Remover? Remover { get; set; }
+
+        /// <summary>Whether a hidden call has moved the entry out of the roots, with its contents.</summary>
+        internal bool IsMovedOut { get; set; }
+
+        /// <summary>Whether an event shows that an outside process has removed the entry.</summary>
+        internal bool IsMissing { get; set; }
+
+        /// <summary>Whether the fate of some stored entry depends on this one.</summary>
+        internal bool IsStored { get; set; }
+
+        internal bool IsRenamed { get; private set; }
+
+        internal bool IsRenamedFromOutside { get; set; }
+
+        internal bool IsConfirmed { get; private set; }
+
+        internal bool IsTargetUnknown { get; set; }
+
+        internal void PutAt(Entry parent, TreePath name)
+        {
+            (Parent, Name) = (parent, name);
+            (parent.Children ??= [])[(name, isDirectory)] = this;
+        }
+
+        /// <summary>Leaves the name to a new entry, and returns that.</summary>
+        internal Entry Vacate()
+        {
+            var next = new Entry(null, isDirectory);
+            next.PutAt(Parent!, Name);
+            return next;
+        }
+
+        internal void OnRenamed(CallOutcome outcome)
+        {
+            (IsRenamed, IsMissing, Remover, IfFailed) = (true, false, null, null);
+            IsConfirmed |= outcome == CallOutcome.Succeeded;
+        }
+    }
+}

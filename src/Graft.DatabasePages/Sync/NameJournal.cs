@@ -1,0 +1,117 @@
+namespace Graft.DatabasePages;
+
+/// <summary>Merges the hints and the events of deletions and renames into one sequence.</summary>
+/// <remarks>
+/// Hints are never lost, but can arrive after their events, and lack the calls of hidden and outside processes. Events
+/// include those calls, but can be lost. The sequence therefore has every hint, and every event that no hint explains.
+/// </remarks>
+internal static class NameJournal
+{
+    private const int Unpaired = -1;
+
+    /// <summary>Returns each call once, in the order in which the calls were executed.</summary>
+    /// <param name="changes">The hints and events, in the order of their arrival.</param>
+    /// <param name="mayLackEvents">Returns whether events at or below a path may have been missed.</param>
+    internal static IEnumerable<(NameChange Change, CallOutcome Outcome)> Merge(
+        List<NameChange> changes,
+        Func<TreePath, bool> mayLackEvents
+    )
+    {
+        int[] partners = [.. Enumerable.Repeat(Unpaired, changes.Count)];
+
+        // The events that are the least likely to have another cause get their hints first.
+        foreach (int rank in changes.Where(static each => !each.IsHint).Select(Rank).Distinct().Order())
+        {
+            PairEarlyHints(changes, partners, rank);
+            PairLateHints(changes, partners, rank);
+        }
+
+        List<(int Position, NameChange Change, CallOutcome Outcome)> calls = [];
+        int earliest = 0;
+        foreach ((int index, NameChange change) in changes.Index())
+        {
+            int partner = partners[index];
+            if (change.IsHint)
+            {
+                // A late hint moves up to its event, but not past another hint. Nor does it move past a hidden call,
+                // which has waited until the node had read the earlier hints.
+                earliest = Math.Max(earliest, partner == Unpaired ? index : Math.Min(partner, index));
+                calls.Add((earliest, change, partner == Unpaired ? Assess(change) : CallOutcome.Succeeded));
+            }
+            else if (partner == Unpaired || (change is { Remover: Remover.Hidden, IsMove: false } && partner < index))
+            {
+                // The hint of a failed call must not cancel a hidden deletion, and replaying both is harmless.
+                earliest = change.Remover == Remover.Hidden ? index : earliest;
+                calls.Add((index, change, CallOutcome.Succeeded));
+            }
+        }
+
+        return calls.OrderBy(static call => call.Position).Select(static call => (call.Change, call.Outcome));
+
+        // The events of a database are ignored until its release, which requests a scan of the file's own path.
+        CallOutcome Assess(NameChange hint) =>
+            hint.HadEvent ? CallOutcome.Succeeded
+            : mayLackEvents(hint.IsDirectory || hint.IsExchange ? hint.Path.Parent : hint.Path) ? CallOutcome.Unknown
+            : CallOutcome.NoEffect;
+    }
+
+    private static int Rank(NameChange change) =>
+        (change.LacksTarget ? 2 : 0) + (change.Remover == Remover.Hidden ? 1 : 0);
+
+    // A second hint for a path shows that the first one has had no event.
+    private static void PairEarlyHints(List<NameChange> changes, int[] partners, int rank)
+    {
+        Dictionary<TreePath, int> hints = [];
+        foreach ((int index, NameChange change) in changes.Index())
+        {
+            if (change.IsHint)
+            {
+                hints[change.Path] = index;
+            }
+            else if (Rank(change) == rank && hints.TryGetValue(change.Path, out int hint))
+            {
+                TryPair(changes, partners, hint, index);
+            }
+        }
+    }
+
+    // A late hint gets the last of the fitting events, because the earlier ones may have other causes.
+    private static void PairLateHints(List<NameChange> changes, int[] partners, int rank)
+    {
+        Dictionary<(TreePath Path, TreePath? Target), Stack<int>> events = [];
+        foreach ((int index, NameChange change) in changes.Index().Where(each => partners[each.Index] == Unpaired))
+        {
+            if (!change.IsHint && Rank(change) == rank)
+            {
+                events.TryAdd((change.Path, change.Target), []);
+                events[(change.Path, change.Target)].Push(index);
+            }
+            else if (change.IsHint)
+            {
+                _ = TryPop(index, change.Target) || TryPop(index, target: null);
+            }
+        }
+
+        // A call whose event was missed may repeat an earlier hidden call.
+        bool TryPop(int hint, TreePath? target) =>
+            events.GetValueOrDefault((changes[hint].Path, target)) is { Count: > 0 } earlier
+            && !(changes[hint].WasUnwatched && changes[earlier.Peek()].Remover == Remover.Hidden)
+            && TryPair(changes, partners, hint, earlier.Peek())
+            && earlier.TryPop(out _);
+    }
+
+    private static bool TryPair(List<NameChange> changes, int[] partners, int hint, int change)
+    {
+        if (
+            (partners[hint], partners[change]) != (Unpaired, Unpaired)
+            || changes[hint].HadEvent
+            || !changes[hint].Explains(changes[change])
+        )
+        {
+            return false;
+        }
+
+        (partners[hint], partners[change]) = (change, hint);
+        return true;
+    }
+}
