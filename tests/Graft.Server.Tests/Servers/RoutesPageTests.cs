@@ -13,6 +13,8 @@ public sealed class RoutesPageTests
 {
     private const int Columns = 120;
 
+    private readonly string[] _headerStarts = ["SetHeader(\"X-Graft-", "Header = \"X-Graft-"];
+
     private readonly JsonNode _document = OpenApiDocument.Parse(
         File.ReadAllText(Path.Combine(SourceTree.Root, "src", "Graft.Server", "Api", "openapi.json"))
     );
@@ -66,7 +68,7 @@ public sealed class RoutesPageTests
         string[] headers =
         [
             .. from file in Directory.GetFiles(Path.Combine(SourceTree.Root, "src", "Graft.Server", "Api"), "*.cs")
-            from call in File.ReadAllText(file).Split("SetHeader(\"X-Graft-").Skip(1)
+            from call in File.ReadAllText(file).Split(_headerStarts, StringSplitOptions.None).Skip(1)
             select $"X-Graft-{call.Split('"')[0]}",
         ];
 
