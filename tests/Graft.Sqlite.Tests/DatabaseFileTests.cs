@@ -265,6 +265,47 @@ public sealed class DatabaseFileTests : IDisposable
         Assert.NotNull(one.FindFault());
     }
 
+    // The NOCASE keys have more than the 100 faults that SQLite reports by default, and they precede the damaged row.
+    [Theory]
+    [InlineData("k", "", 1000, null)]
+    [InlineData("k", "", 0, "row 1000 missing from index numbers")]
+    [InlineData("id", "WITHOUT ROWID", 1000, null)]
+    [InlineData("id", "WITHOUT ROWID", 0, "row 1000 missing from index numbers")]
+    [InlineData("k", "WITHOUT ROWID", 1000, null)]
+    public void An_unknown_collation_explains_only_faults_of_collated_keys(
+        string key,
+        string kind,
+        int last,
+        string? expected
+    )
+    {
+        MakeReordered(key, kind, last);
+        using DatabaseFile file = DatabaseFile.Open(PathOf("one"));
+
+        Assert.Equal(expected, file.FindFault(lacksCollation: null, out string? undecided));
+        Assert.NotNull(undecided);
+    }
+
+    // A node runs this check without its extensions. Versions of SQLite after 3.53.4 report the order as a fault.
+    [Fact]
+    public void The_quick_check_accepts_a_primary_key_in_another_order()
+    {
+        DatabaseFile.Make(
+            PathOf("one"),
+            "CREATE TABLE t(k COLLATE BINARY PRIMARY KEY) WITHOUT ROWID; INSERT INTO t VALUES ('a'), ('B'); "
+                + "PRAGMA writable_schema=ON; UPDATE sqlite_master SET sql=replace(sql, 'BINARY', 'NOCASE')"
+        );
+        using SqliteConnection connection = SqliteConnection.Open(
+            SqliteLibrary.Load(null),
+            PathOf("one"),
+            OpenFlags.ReadWrite | OpenFlags.NoMutex,
+            vfs: null
+        );
+
+        Assert.Contains(IntegrityCheck.Faults(connection), static fault => fault == $"{IndexRepair.InTable}t");
+        Assert.Null(StoredDataCheck.Verdict(connection));
+    }
+
     /// <summary>The input is read in blocks, which may end inside a character, a literal or a trigger.</summary>
     [Fact]
     public void A_long_text_is_run_statement_by_statement()
@@ -324,4 +365,19 @@ public sealed class DatabaseFileTests : IDisposable
         Assert.Empty(file.Dump(output, []));
         return output.ToString();
     }
+
+    // Sorts k as BINARY but declares it as NOCASE. The index numbers is damaged unless the last row's b is 1000.
+    private void MakeReordered(string key, string kind, int last) =>
+        DatabaseFile.Make(
+            PathOf("one"),
+            $"""
+            CREATE TABLE t(id INTEGER, k TEXT COLLATE BINARY, a INTEGER, b INTEGER, PRIMARY KEY({key})) {kind};
+            CREATE INDEX texts ON t(k);
+            CREATE INDEX numbers ON t(a);
+            WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 1000)
+            INSERT INTO t SELECT n, iif(n % 2, 'a', 'B') || n, n, iif(n = 1000, {last}, n) FROM s;
+            PRAGMA writable_schema=ON;
+            UPDATE sqlite_master SET sql=replace(replace(sql, 'BINARY', 'NOCASE'), 't(a)', 't(b)');
+            """
+        );
 }

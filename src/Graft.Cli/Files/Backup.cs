@@ -53,7 +53,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// <param name="countsAsBackup">Whether the file becomes the cluster's last backup.</param>
     /// <param name="allowsRestoring">Whether to accept a database whose restore is unfinished.</param>
     /// <param name="isDraft">Whether the path is in a scratch directory, and so is never encrypted.</param>
-    /// <param name="extensions">Has the collations that the database's extensions replace; null if unavailable.</param>
+    /// <param name="extensions">The database's extensions, matched with the command's; null if unavailable.</param>
     internal static async Task<Backup> FetchAsync(
         Invocation run,
         Connection connection,
@@ -87,20 +87,9 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             string? application = headers.TryGetValues("X-Graft-Application", out IEnumerable<string>? values)
                 ? values.First()
                 : null;
-            LocalDatabase database =
-                application is not null
-                    ? LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt)
-                : headers.TryGetValues("X-Graft-Replaced-Collation", out values)
-                    ? LocalDatabase.Check(
-                        partial,
-                        run.SqliteLibrary,
-                        false,
-                        extensions,
-                        lacksCollation: extensions is not null ? false
-                            : values.Contains("true", StringComparer.Ordinal) ? true
-                            : null
-                    )
-                : LocalDatabase.Check(partial, run.SqliteLibrary);
+            LocalDatabase database = application is null
+                ? Check(partial, run.SqliteLibrary, headers, extensions)
+                : LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt);
             EncryptedFile? encrypted = await output.PlaceAsync(partial, BackupContent.File, cancellation);
             NodeAddress node = http.Node;
             if (countsAsBackup)
@@ -129,6 +118,18 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         {
             SqliteFiles.Delete(partial);
         }
+    }
+
+    /// <summary>Verifies a download. A node of release 0.5.0 doesn't report replaced collations in a header.</summary>
+    /// <exception cref="FailureException">The file is corrupt or is not a database.</exception>
+    internal static LocalDatabase Check(string path, string? library, HttpHeaders headers, ExtensionSet? extensions)
+    {
+        bool? lacksCollation =
+            extensions is not null ? extensions.LacksCollation
+            : !headers.TryGetValues("X-Graft-Replaced-Collation", out IEnumerable<string>? values) ? false
+            : values.Contains("true", StringComparer.Ordinal) ? true
+            : null;
+        return LocalDatabase.Check(path, library, false, extensions, lacksCollation);
     }
 
     /// <exception cref="FailureException">

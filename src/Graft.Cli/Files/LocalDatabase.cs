@@ -24,8 +24,11 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// <summary>Why this SQLite can't check an application's database, or null if the file was checked.</summary>
     internal string? WhyUnchecked { get; init; }
 
-    /// <summary>Whether indexes weren't compared with their tables, for lack of an extension's collation.</summary>
+    /// <summary>Whether the order of indexes couldn't be verified, for lack of an extension's collation.</summary>
     internal bool IsOrderUnchecked { get; private init; }
+
+    /// <summary>A fault in an index that is either corruption or the result of a missing collation.</summary>
+    internal string? UndecidedFault { get; private init; }
 
     /// <summary>Replaces the default <see cref="Summary"/>.</summary>
     internal string? Description { get; init; }
@@ -60,8 +63,7 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// </param>
     /// <param name="extensions">The extensions to check the file with.</param>
     /// <param name="lacksCollation">
-    /// Whether a missing extension replaces a collation. If that is unknown (null), indexes that don't match their
-    /// tables are reported as unchecked. Doesn't apply to a load.
+    /// Whether a missing extension replaces a collation; null if that is unknown. Doesn't apply to a load.
     /// </param>
     internal static LocalDatabase Check(
         string path,
@@ -76,19 +78,14 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
             using DatabaseFile file = DatabaseFile.Open(path, library);
             extensions ??= ExtensionSet.None;
             file.Use(extensions);
-            bool checksOrder = lacksCollation != true;
-            string? fault = isToBeLoaded ? null : file.FindFault(checksOrder);
-            if (fault is not null && lacksCollation is null)
+            string? undecided = null;
+            if (!isToBeLoaded && file.FindFault(lacksCollation, out undecided) is { } fault)
             {
-                checksOrder = false;
-                fault = file.FindFault(checksOrder);
-            }
-
-            if (fault is not null)
-            {
-                throw new FailureException(
-                    new Failure(FailureCode.Refused, $"the database '{path}' is corrupt") { Facts = [fault] }
-                );
+                throw lacksCollation is null && undecided is not null
+                    ? Undecided($"the database '{path}'", fault, extensions)
+                    : new FailureException(
+                        new Failure(FailureCode.Refused, $"the database '{path}' is corrupt") { Facts = [fault] }
+                    );
             }
 
             List<SchemaNeed> needs = isToBeLoaded ? file.FindNeeds() : [];
@@ -109,7 +106,8 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
                 BrokenKeys = isToBeLoaded ? file.FindBrokenKeys() : [],
                 Needs = needs,
                 Refusal = refusal,
-                IsOrderUnchecked = !checksOrder,
+                IsOrderUnchecked = lacksCollation ?? undecided is not null,
+                UndecidedFault = undecided,
             };
         }
         catch (DatabaseFileException unreadable)
@@ -117,6 +115,16 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
             throw Unreadable(path, unreadable);
         }
     }
+
+    /// <summary>Returns the error for a fault that a missing extension's collation may have caused.</summary>
+    internal static FailureException Undecided(string subject, string fault, ExtensionSet extensions) =>
+        new(
+            new Failure(FailureCode.Refused, $"{subject} is corrupt, or checking it needs --extension")
+            {
+                Facts = [fault],
+                Hints = extensions.Missing.Count > 0 ? [$"add {ExtensionList.FlagsOf(extensions.Missing)}"] : [],
+            }
+        );
 
     /// <summary>Copies the last committed state of an application's database, and checks the copy.</summary>
     /// <exception cref="FailureException">The file is corrupt or is not a database.</exception>

@@ -103,11 +103,11 @@ internal static partial class ArchiveUndo
             await using var bookkeeping = new UndoBookkeeping(run, http, entryIndex);
             ExtensionList enabled = await ClusterExtensions.QueryAsync(run, connection, cancellation)
                 ?? ((SqliteStateMachine)replay.Machine).Extensions.Enabled;
-            string[] missing = enabled.MissingFrom(extensions.Available);
-            if (enabled.Shared.CollationsOf(missing) is [var collation, ..])
+            ExtensionSet needed = extensions.With(enabled);
+            if (needed.MissingCollations is [var collation, ..])
             {
                 // SQLite would silently use its own collation, and miss rows in indexes with the extension's order.
-                throw NeedsExtensions(missing, $"an extension replaces the collation {collation}");
+                throw NeedsExtensions(needed.Missing, $"an extension replaces the collation {collation}");
             }
 
             string sql = scratch.PathOf("rows.sql");
@@ -137,7 +137,7 @@ internal static partial class ArchiveUndo
                     replaces: attempt > 1,
                     isStale: false,
                     cancellation,
-                    extensions: request.Extensions
+                    extensions: needed
                 );
                 await CatchUpAsync(waits: isArchiving);
                 bool isCheckable = isArchiving && history.IsComplete;
@@ -146,7 +146,7 @@ internal static partial class ArchiveUndo
                 // The plan states an assumption instead if the archive is known to lack entries.
                 request = request with { IsCheckedAfterwards = isSameLog && (isCheckable || !isArchiving) };
                 history.IsCurrent &= attempt <= AttemptsWithProofMax;
-                UndoPlan plan = Plan(request, missing, sql, RestoreCommand(archive, entryIndex), cancellation);
+                UndoPlan plan = Plan(request, needed, sql, RestoreCommand(archive, entryIndex), cancellation);
                 string text = Describe(write, plan);
                 if (run.Typed.GetValue(dryRun) || !plan.HasChanges)
                 {
@@ -444,14 +444,22 @@ internal static partial class ArchiveUndo
 
     private static UndoPlan Plan(
         UndoRequest request,
-        string[] missing,
+        ExtensionSet needed,
         string sql,
         string restore,
         CancellationToken cancellation
     )
     {
+        IReadOnlyList<string> missing = needed.Missing;
         try
         {
+            // Release 0.5.0 doesn't report the collations. Refusing all its extensions would also refuse sqlite-vec.
+            string[] copies = [request.Before, request.After, request.Current];
+            if (needed.LacksCollation is null && !Array.TrueForAll(copies, HasOwnOrder))
+            {
+                throw NeedsExtensions(missing, "the database's indexes may be sorted with an extension's collation");
+            }
+
             using FileStream output = File.Create(sql, 1 << 16);
             UndoPlan plan = UndoPlanner.Plan(request, output, cancellation);
             string?[] losses =
@@ -463,12 +471,12 @@ internal static partial class ArchiveUndo
             return request.History.MissingExtensions is [_, ..] lacked
                 && losses.Contains(unobserved, StringComparer.Ordinal)
                     ? throw NeedsExtensions(lacked.Union(missing, StringComparer.Ordinal), unobserved!)
-                : missing.Length > 0 && Array.Find(losses, SqliteMessages.MentionsUnknownName) is { } loss
+                : missing.Count > 0 && Array.Find(losses, SqliteMessages.MentionsUnknownName) is { } loss
                     ? throw NeedsExtensions(missing, loss)
                 : plan;
         }
         catch (DatabaseFileException failed)
-            when (missing.Length > 0 && SqliteMessages.MentionsUnknownName(failed.Message))
+            when (missing.Count > 0 && SqliteMessages.MentionsUnknownName(failed.Message))
         {
             throw NeedsExtensions(missing, failed.Message);
         }
@@ -492,6 +500,13 @@ internal static partial class ArchiveUndo
                     Outcome = Outcome.NotApplied,
                 }
             );
+        }
+
+        bool HasOwnOrder(string path)
+        {
+            using DatabaseFile file = DatabaseFile.Open(path, request.Library);
+            file.Use(request.Extensions);
+            return file.HasOwnOrder();
         }
     }
 

@@ -135,6 +135,15 @@ internal static class ArchiveVerify
                     : TreeExport.Verify(run, replay.Machine, scratch, cancellation);
                 LocalDatabase database = export?.File
                     ?? await RestoredDatabase.CheckAsync(run, replay, scratch, cancellation);
+                if (database.UndecidedFault is { } fault)
+                {
+                    throw LocalDatabase.Undecided(
+                        "the database",
+                        fault,
+                        ((SqliteStateMachine)replay.Machine).Extensions
+                    );
+                }
+
                 var restored = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false)
                 {
                     Export = export,
@@ -156,9 +165,7 @@ internal static class ArchiveVerify
 
             if (trial.Made.Database.IsOrderUnchecked)
             {
-                run.Warn(
-                    "warning: an extension may replace a collation, so checking the index order needs --extension"
-                );
+                run.Warn("warning: an extension replaces a collation, so checking the index order needs --extension");
             }
 
             await run.Terminal.Out.WriteAsync(

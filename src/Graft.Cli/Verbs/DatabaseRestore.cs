@@ -58,6 +58,9 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
 
     public async Task<string> SaveAsync(Connection connection, string path, CancellationToken cancellation)
     {
+        ExtensionSet local = ExtensionFlag.Load(run);
+        ExtensionList? enabled =
+            local.Loaded.Count > 0 ? await ClusterExtensions.QueryAsync(run, connection, cancellation) : null;
         Backup backup = await Backup.FetchAsync(
             run,
             connection,
@@ -65,7 +68,8 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
             replaces: false,
             isStale: false,
             cancellation,
-            allowsRestoring: true
+            allowsRestoring: true,
+            extensions: enabled is null ? null : local.With(enabled)
         );
         return backup.Database.Summary;
     }

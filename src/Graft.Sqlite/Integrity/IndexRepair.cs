@@ -13,8 +13,10 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal static class IndexRepair
 {
+    /// <summary>The start of a fault in the order of a <c>WITHOUT ROWID</c> table.</summary>
+    internal const string InTable = "row not in PRIMARY KEY order for ";
+
     private const string InIndex = " index ";
-    private const string InTable = "row not in PRIMARY KEY order for ";
     private const string Imprecise = " stores an imprecise floating-point value for row ";
 
     private const string Sequences = "FROM sqlite_master WHERE name='sqlite_sequence' COLLATE NOCASE";
@@ -252,7 +254,8 @@ internal static class IndexRepair
         return false;
     }
 
-    private static string NameIn(string fault)
+    /// <summary>Returns the name of the index or the <c>WITHOUT ROWID</c> table in an index fault.</summary>
+    internal static string NameIn(string fault)
     {
         if (fault.StartsWith(InTable, StringComparison.Ordinal))
         {

@@ -5,6 +5,13 @@ namespace Graft.Sqlite;
 /// <summary>Runs integrity checks on a database.</summary>
 internal static class IntegrityCheck
 {
+    // The indexes (i) with a NOCASE or RTRIM key, and their tables (m). Every index of a WITHOUT ROWID table includes
+    // the primary key's columns (https://sqlite.org/pragma.html#pragma_index_xinfo).
+    private const string CollatedIndexes =
+        "FROM sqlite_master AS m, temp.pragma_index_list(m.name, 'main') AS i, "
+        + "temp.pragma_index_xinfo(i.name, 'main') AS x "
+        + "WHERE m.type='table' AND m.rootpage>0 AND lower(x.coll) IN ('nocase', 'rtrim')";
+
     /// <summary>Returns the first problem found; null if there is none.</summary>
     /// <remarks>
     /// Constraint violations do not count as corruption, because before SQLite 3.37 <c>ADD COLUMN</c> could introduce
@@ -53,15 +60,11 @@ internal static class IntegrityCheck
     /// <inheritdoc cref="Verdict" path="/exception"/>
     internal static bool HasOwnOrder(SqliteConnection connection)
     {
-        const string Tables =
-            "SELECT DISTINCT m.name FROM sqlite_master AS m, temp.pragma_index_list(m.name, 'main') AS i, "
-            + "temp.pragma_index_xinfo(i.name, 'main') AS x "
-            + "WHERE m.type='table' AND m.rootpage>0 AND lower(x.coll) IN ('nocase', 'rtrim')";
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
         {
             return TableShape
-                .Column(connection, Tables)
+                .Column(connection, $"SELECT DISTINCT m.name {CollatedIndexes}")
                 .All(table => Read(connection, $"integrity_check({TableShape.Quoted(table)})", null, 1).Count == 0);
         }
         catch (SqliteException failed) when (ResultCode.Primary(failed.Code) == ResultCode.Error)
@@ -72,6 +75,27 @@ internal static class IntegrityCheck
         {
             connection.Execute("PRAGMA ignore_check_constraints=OFF");
         }
+    }
+
+    /// <summary>
+    /// Returns the first problem that doesn't concern an index or primary key with a <c>NOCASE</c> or <c>RTRIM</c> key.
+    /// </summary>
+    /// <inheritdoc cref="Verdict" path="/exception"/>
+    internal static string? VerdictExceptCollated(SqliteConnection connection)
+    {
+        // The primary key of a WITHOUT ROWID table has no row in the schema, and is reported by the table's name.
+        const string Names = "SELECT CASE WHEN i.name IN (SELECT name FROM sqlite_master) THEN i.name ELSE m.name END ";
+        var collated = TableShape.Column(connection, Names + CollatedIndexes).ToHashSet(StringComparer.Ordinal);
+        return FaultsOfTables(
+                connection,
+                "integrity_check",
+                imported: null,
+                opensAll: false,
+                computesAll: false,
+                maxFaults: 1,
+                fault => IndexRepair.IsOfIndex(fault) && collated.Contains(IndexRepair.NameIn(fault))
+            )
+            .FirstOrDefault();
     }
 
     /// <summary>Whether a line of output concerns a full-text index.</summary>
@@ -112,13 +136,15 @@ internal static class IntegrityCheck
         SqlRules? imported,
         bool opensAll,
         bool computesAll,
-        int maxFaults
+        int maxFaults,
+        Predicate<string>? ignores = null
     )
     {
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
         {
-            return Read(connection, check, imported, maxFaults);
+            // By default, SQLite stops after 100 faults, which might all be ignored.
+            return Read(connection, ignores is null ? check : $"{check}({int.MaxValue})", imported, maxFaults, ignores);
         }
         catch (SqliteException exception) when (!opensAll && ResultCode.Primary(exception.Code) == ResultCode.Error)
         {
@@ -134,7 +160,14 @@ internal static class IntegrityCheck
                             + "'[0-9]*' UNION ALL SELECT 'sqlite_master'"
                     )
                     .SelectMany(table =>
-                        ReadTable(connection, $"{check}({TableShape.Quoted(table)})", imported, computesAll, maxFaults)
+                        ReadTable(
+                            connection,
+                            $"{check}({TableShape.Quoted(table)})",
+                            imported,
+                            computesAll,
+                            maxFaults,
+                            ignores
+                        )
                     )
                     .Take(maxFaults),
             ];
@@ -152,12 +185,13 @@ internal static class IntegrityCheck
         string check,
         SqlRules? imported,
         bool computesAll,
-        int maxFaults
+        int maxFaults,
+        Predicate<string>? ignores
     )
     {
         try
         {
-            return Read(connection, check, imported, maxFaults);
+            return Read(connection, check, imported, maxFaults, ignores);
         }
         catch (SqliteException failed) when (!computesAll && ResultCode.Primary(failed.Code) == ResultCode.Error)
         {
@@ -165,8 +199,17 @@ internal static class IntegrityCheck
         }
     }
 
-    private static List<string> Read(SqliteConnection connection, string check, SqlRules? imported, int maxFaults)
+    private static List<string> Read(
+        SqliteConnection connection,
+        string check,
+        SqlRules? imported,
+        int maxFaults,
+        Predicate<string>? ignores = null
+    )
     {
+        // After 3.53.4, quick_check also checks the order of primary keys (commit 67a23f5ce7 in SQLite's Git mirror).
+        // The callers of the quick check may lack the collation that defines this order.
+        bool isQuick = check.StartsWith("quick_check", StringComparison.Ordinal);
         var faults = new List<string>();
         var reads = ReadErrorWatch.Start();
         try
@@ -178,6 +221,8 @@ internal static class IntegrityCheck
                 if (
                     line != "ok"
                     && !line.StartsWith("NULL value in ", StringComparison.Ordinal)
+                    && !(isQuick && line.StartsWith(IndexRepair.InTable, StringComparison.Ordinal))
+                    && ignores?.Invoke(line) != true
                     && (!IsFullTextFault(line) || (imported is not null && IsMismatch(connection, line, imported)))
                 )
                 {

@@ -160,13 +160,29 @@ public sealed class DatabaseFile : IDisposable
     /// Runs a full integrity check, including indexes. Returns the first problem found, or null if there is none.
     /// </summary>
     /// <exception cref="DatabaseFileException">The file could not be read completely.</exception>
-    public string? FindFault() => FindFault(checksOrder: true);
+    public string? FindFault() => Wrap(() => IntegrityCheck.Verdict(_connection, "integrity_check", RuleSets.Newest));
 
-    /// <summary>Runs the full check, or the quick one, which compares no keys and so needs no collation.</summary>
-    internal string? FindFault(bool checksOrder) =>
-        Wrap(() =>
-            IntegrityCheck.Verdict(_connection, checksOrder ? "integrity_check" : "quick_check", RuleSets.Newest)
-        );
+    /// <summary>Runs the full check, and separates the faults that a missing collation may cause.</summary>
+    /// <param name="lacksCollation">
+    /// Whether a missing extension replaces a collation. If so, any index may seem inconsistent: the collation may be
+    /// <c>BINARY</c>, or be used in an index's expression or <c>WHERE</c> clause. If that is unknown (null), only
+    /// indexes with a <c>NOCASE</c> or <c>RTRIM</c> key may be inconsistent.
+    /// </param>
+    /// <param name="undecided">The first fault, if a missing collation could explain a fault of its kind.</param>
+    internal string? FindFault(bool? lacksCollation, out string? undecided)
+    {
+        string? fault = FindFault();
+        undecided = fault is not null && lacksCollation != false && IndexRepair.IsOfIndex(fault) ? fault : null;
+        return undecided is null
+            ? fault
+            : Wrap(() =>
+                IntegrityCheck.Verdict(_connection, "quick_check", RuleSets.Newest)
+                ?? (lacksCollation is null ? IntegrityCheck.VerdictExceptCollated(_connection) : null)
+            );
+    }
+
+    /// <inheritdoc cref="IntegrityCheck.HasOwnOrder" path="/summary"/>
+    internal bool HasOwnOrder() => Wrap(() => IntegrityCheck.HasOwnOrder(_connection));
 
     /// <summary>
     /// Returns the error with which nodes of this release would reject the file in

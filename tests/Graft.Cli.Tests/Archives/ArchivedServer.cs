@@ -94,6 +94,8 @@ internal sealed class ArchivedServer : IAsyncDisposable
         Server = await GraftServer.StartAsync(_options, Token);
     }
 
+    internal Task RestartWithoutExtensionsAsync() => RestartAsync(_ => _options.Extensions.Clear());
+
     /// <summary>Executes a write and returns its log index.</summary>
     internal async Task<ulong> WriteAsync(string sql)
     {

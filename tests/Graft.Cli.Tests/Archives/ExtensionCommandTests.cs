@@ -81,6 +81,100 @@ public sealed class ExtensionCommandTests : IDisposable
         Assert.Equal("ccc bb a", await server.ReadAsync("SELECT k FROM t ORDER BY k"));
     }
 
+    // Like a node of release 0.5.0, an old node without the extensions reports no collations.
+    [Theory]
+    [InlineData("DELETE FROM t WHERE k = 'bb'", "PRAGMA user_version=1")]
+    [InlineData("DELETE FROM t; DELETE FROM u", "PRAGMA user_version=1")]
+    [InlineData("DELETE FROM t WHERE k = 'bb'", "DELETE FROM t; DELETE FROM u")]
+    public async Task An_undo_with_unknown_collations_is_refused_if_a_copy_has_another_order(
+        string mistake,
+        string later
+    )
+    {
+        await using ArchivedServer server = await StartOrderedAsync(isOld: true);
+        ulong entry = await server.WriteAsync(mistake);
+        await server.WriteAsync(later);
+        await server.SealAsync();
+        await server.RestartWithoutExtensionsAsync();
+        string[] undo = ["archive", "undo", server.Archive, $"{entry}", "--dry-run"];
+
+        TestTerminal refused = await RunAsync(server, FailureCode.Refused, undo);
+        await RunAsync(server, 0, [.. undo, .. NativeExtensions.FlagsOf(_extensions)]);
+
+        Assert.Contains("may be sorted with an extension's collation", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("--extension order@1=FILE", refused.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_undo_with_unknown_collations_needs_no_flag_if_the_copies_have_SQLites_order()
+    {
+        _extensions = NativeExtensions.Create(_scratch.CreateDirectory("extensions"));
+        await using ArchivedServer server = await StartEffectsAsync(isOld: true);
+        await RunAsync(server, 0, "configuration", "set", "extensions=vec@0.1.9");
+        await server.WriteAsync(
+            "CREATE VIRTUAL TABLE v USING vec0(e float[2]); CREATE TABLE t(k COLLATE NOCASE UNIQUE)"
+        );
+        await server.WriteAsync("INSERT INTO t VALUES ('a'), ('B'), ('c')");
+        ulong entry = await server.WriteAsync("DELETE FROM t WHERE k = 'b'");
+        await server.SealAsync();
+        await server.RestartWithoutExtensionsAsync();
+
+        TestTerminal plan = await RunAsync(server, 0, "archive", "undo", server.Archive, $"{entry}", "--dry-run");
+
+        Assert.Contains("1 deleted row will be restored", plan.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_download_without_the_collation_header_is_checked_with_the_commands_extensions()
+    {
+        await using ArchivedServer server = await StartOrderedAsync();
+        string path = _scratch.PathOf("saved.db");
+        await RunAsync(server, 0, "backup", path);
+        ExtensionSet local = ExtensionCheck.Load(_extensions, SqliteLibrary.Load(null)).WithAll();
+        using var response = new HttpResponseMessage();
+
+        Assert.Throws<FailureException>(() => Backup.Check(path, null, response.Headers, null));
+        Assert.False(Backup.Check(path, null, response.Headers, local).IsOrderUnchecked);
+    }
+
+    [Fact]
+    public async Task A_safety_copy_is_checked_with_the_commands_extensions()
+    {
+        await using ArchivedServer server = await StartOrderedAsync();
+        string path = _scratch.PathOf("saved.db");
+        await RunAsync(server, 0, "backup", path);
+        string[] restore = ["restore", path, "--yes", "--safety-copy", _scratch.PathOf("safety.db")];
+
+        TestTerminal restored = await RunAsync(server, 0, [.. restore, .. NativeExtensions.FlagsOf(_extensions)]);
+
+        Assert.DoesNotContain("index order", restored.Out + restored.Talk, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_fault_in_an_integer_index_is_accepted_only_if_a_collation_is_known_to_be_replaced(bool isOld)
+    {
+        await using ArchivedServer server = await StartOrderedAsync(isOld);
+        await server.WriteAsync(
+            "CREATE TABLE p(n INTEGER, k TEXT COLLATE RTRIM); CREATE INDEX part ON p(n) WHERE k < 'b'; "
+                + "INSERT INTO p SELECT length(k), k FROM t"
+        );
+        await server.SealAsync();
+        await server.RestartWithoutExtensionsAsync();
+        FailureCode code = isOld ? FailureCode.Refused : 0;
+        string[] restore = ["restore", server.Archive, "--to", _scratch.PathOf("b.db")];
+
+        TestTerminal[] copies =
+        [
+            await RunAsync(server, code, "backup", _scratch.PathOf("a.db")),
+            await new TestTerminal().ExpectAsync((int)code, restore),
+        ];
+
+        string expected = isOld ? "is corrupt, or checking it needs --extension" : "index order not checked";
+        Assert.All(copies, each => Assert.Contains(expected, each.Out + each.Talk, StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData("file", false)]
     [InlineData("directory", false)]
@@ -146,15 +240,11 @@ public sealed class ExtensionCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("off", 0, false)]
-    [InlineData("on", (int)FailureCode.Refused, false)]
-    [InlineData("off", 0, true)]
-    [InlineData("on", (int)FailureCode.Refused, true)]
-    public async Task An_archive_is_neither_fully_checked_nor_vacuumed_without_its_collation(
-        string changes,
-        int code,
-        bool isOld
-    )
+    [InlineData("off", false)]
+    [InlineData("on", false)]
+    [InlineData("off", true)]
+    [InlineData("on", true)]
+    public async Task An_archive_is_neither_verified_nor_vacuumed_without_its_collation(string changes, bool isOld)
     {
         await using ArchivedServer server = await StartOrderedAsync(isOld);
         await RunAsync(server, 0, "configuration", "set", $"changes={changes}");
@@ -162,13 +252,13 @@ public sealed class ExtensionCommandTests : IDisposable
         await server.SealAsync();
         string[] verify = ["archive", "verify", server.Archive];
 
-        TestTerminal without = await new TestTerminal().ExpectAsync(code, verify);
+        TestTerminal without = await new TestTerminal().ExpectAsync((int)FailureCode.Refused, verify);
         TestTerminal with = await new TestTerminal().ExpectAsync(
             0,
             [.. verify, .. NativeExtensions.FlagsOf(_extensions)]
         );
 
-        Assert.Contains("--extension", without.Talk, StringComparison.Ordinal);
+        Assert.Contains("--extension order@1=FILE", without.Talk, StringComparison.Ordinal);
         Assert.DoesNotContain("index order", with.Out + with.Talk, StringComparison.Ordinal);
     }
 
@@ -194,6 +284,9 @@ public sealed class ExtensionCommandTests : IDisposable
     public async Task The_JSON_of_each_copy_reports_that_its_index_order_was_not_checked()
     {
         await using ArchivedServer server = await StartOrderedAsync();
+
+        // The verification of an archive fails if an index seems inconsistent.
+        await server.WriteAsync("DELETE FROM t; DELETE FROM u");
         await server.SealAsync();
 
         TestTerminal[] copies =
