@@ -152,13 +152,13 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Processes the queued events, and returns a history that includes them.</summary>
-    internal NameHistory GetLatestHistory()
+    /// <summary>Processes the queued events, and returns a history with an entry's latest renames.</summary>
+    internal NameHistory GetLatestHistory(TreePath origin, bool isDirectory)
     {
         lock (_gate)
         {
             Drain();
-            return Removals.GetLatestHistory(MayLackEvents);
+            return Removals.GetLatestHistory(origin, isDirectory, MayLackEvents);
         }
     }
 

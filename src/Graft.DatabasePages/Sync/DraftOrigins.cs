@@ -77,8 +77,8 @@ internal sealed class DraftOrigins(
             return !path.IsRoot
                 && inodes.Find(status.Inode) is { } source
                 && FindLike(source, status) is not null
-                && CanMove(source, path, status.Kind == LocalKind.Directory)
                 && HasLeft(draft.Locate(source))
+                && CanMove(source, path, status.Kind == LocalKind.Directory)
                 && (status.Kind != LocalKind.Directory || IsWorthMoving(source, path))
                     ? source
                 : entry is not null && !draft.Moved.Contains(inherited!.Value) ? inherited
@@ -127,7 +127,7 @@ internal sealed class DraftOrigins(
         }
 
         // The pass may have read the target of a rename that is later than its start.
-        return IsAllowedBy(tracker.Removals.History) || IsAllowedBy(tracker.GetLatestHistory());
+        return IsAllowedBy(tracker.Removals.History) || IsAllowedBy(tracker.GetLatestHistory(source, isDirectory));
 
         // If a rename's target may have neither a hint nor an event, only the inode number identifies it.
         bool IsAllowedBy(NameHistory history) =>

@@ -8,6 +8,9 @@ internal readonly record struct EntryFate(TreePath Path, Remover? Remover)
     /// <summary>Whether the entry itself was the source or the target of a rename.</summary>
     internal bool IsRenamed { get; init; }
 
+    /// <summary>Whether outside processes have made all of those renames.</summary>
+    internal bool IsRenamedOnlyFromOutside { get; init; }
+
     /// <summary>Whether an event confirms such a rename.</summary>
     internal bool IsConfirmed { get; init; }
 

@@ -31,6 +31,9 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
     /// <summary>Whether the target's entry gets this path.</summary>
     internal bool IsExchange { get; set; }
 
+    /// <summary>Whether the target of an exchange is a directory.</summary>
+    internal bool IsTargetDirectory { get; set; }
+
     /// <summary>Whether this is the second hint of an exchange, which only accounts for the second event.</summary>
     internal bool IsRedundant { get; set; }
 
@@ -44,7 +47,13 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
     internal bool LacksTarget => IsMove && Target is null;
 
     /// <summary>Returns whether the call of this hint can have caused an event at its path.</summary>
+    /// <remarks>A hint lacks an excluded target, and the supervisor of 0.5.0 sends no target for a file.</remarks>
     internal bool Explains(NameChange change) =>
-        (IsExchange || IsRedundant || IsDirectory == change.IsDirectory)
-        && (change.LacksTarget || change.Target == Target);
+        IsDirectory == change.IsDirectory && (change.LacksTarget || Target is null || change.Target == Target);
+
+    /// <summary>Returns this hint, or a copy with the target that only its event shows.</summary>
+    internal NameChange CompleteWith(NameChange change) =>
+        Target is null && change.Target is not null
+            ? new(path, remover, pass, timestamp) { IsDirectory = IsDirectory, Target = change.Target }
+            : this;
 }

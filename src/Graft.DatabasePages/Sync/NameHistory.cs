@@ -30,6 +30,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
 
         Entry entry = Resolve(call.Path, call.IsDirectory);
+        entry.Predecessor?.IsRenamedOnlyFromOutside &= call.Remover == Remover.Outside;
         if (call.Target is not { } target)
         {
             Remove(entry, call, outcome);
@@ -38,13 +39,22 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         {
             if (call.IsExchange)
             {
-                Exchange(Resolve(call.Path, isDirectory: true), Resolve(target, isDirectory: true), outcome);
-                Exchange(Resolve(call.Path, isDirectory: false), Resolve(target, isDirectory: false), outcome);
+                Exchange(entry, Resolve(target, call.IsDirectory), outcome);
+                if (call.IsTargetDirectory != call.IsDirectory)
+                {
+                    Exchange(Resolve(call.Path, !call.IsDirectory), Resolve(target, !call.IsDirectory), outcome);
+                }
+
                 return true;
             }
 
-            Rename(entry, Resolve(target, call.IsDirectory), outcome);
-            entry.IsRenamedFromOutside |= call.Remover == Remover.Outside;
+            bool isOnlyOutside = !entry.IsRenamed || entry.IsRenamedOnlyFromOutside;
+            Entry next = Rename(entry, Resolve(target, call.IsDirectory), outcome);
+            if (call.Remover == Remover.Outside)
+            {
+                (entry.IsRenamedFromOutside, entry.IsRenamedOnlyFromOutside) = (true, isOnlyOutside);
+                next.Predecessor = entry;
+            }
         }
 
         return call.IsDirectory || call.IsExchange || entry.IsStored;
@@ -76,6 +86,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         return new EntryFate(entry.Path, FindRemover(entry) ?? other?.Remover)
         {
             IsRenamed = entry.IsRenamed,
+            IsRenamedOnlyFromOutside = entry.IsRenamedOnlyFromOutside,
             IsConfirmed = entry.IsConfirmed,
             IsReplaced = entry != published,
             IsTargetUnknown = entry.IsTargetUnknown,
@@ -129,7 +140,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
     }
 
-    private static void Rename(Entry entry, Entry replaced, CallOutcome outcome)
+    // Returns the next entry at the old name.
+    private static Entry Rename(Entry entry, Entry replaced, CallOutcome outcome)
     {
         Entry next = entry.Vacate();
         entry.PutAt(replaced.Parent!, replaced.Name);
@@ -145,6 +157,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             entry.IfFailed = next;
             next.IsStored = entry.IsStored;
         }
+
+        return next;
     }
 
     private static void Exchange(Entry one, Entry other, CallOutcome outcome)
@@ -220,6 +234,12 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         /// <summary>The next file at the old name. A call on that file suggests that the last rename failed.</summary>
         internal Entry? IfFailed { get; set; }
 
+        /// <summary>
+        /// The entry that an outside process seems to have renamed from this name. The rename may instead belong to a
+        /// hint without a target, which then appears as a call on this entry.
+        /// </summary>
+        internal Entry? Predecessor { get; set; }
+
         internal Remover? Remover { get; set; }
 
         /// <summary>Whether a hidden call has moved the entry out of the roots, with its contents.</summary>
@@ -234,6 +254,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         internal bool IsRenamed { get; private set; }
 
         internal bool IsRenamedFromOutside { get; set; }
+
+        internal bool IsRenamedOnlyFromOutside { get; set; }
 
         internal bool IsConfirmed { get; private set; }
 
@@ -255,7 +277,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         internal void OnRenamed(CallOutcome outcome)
         {
-            (IsRenamed, IsMissing, Remover, IfFailed) = (true, false, null, null);
+            (IsRenamed, IsRenamedOnlyFromOutside, IsMissing, Remover, IfFailed) = (true, false, false, null, null);
             IsConfirmed |= outcome == CallOutcome.Succeeded;
         }
     }

@@ -9,6 +9,20 @@ internal static class NameJournal
 {
     private const int Unpaired = -1;
 
+    // The order in which events get their hints. Those that are the least likely to have another cause come first.
+    private enum Rank : byte
+    {
+        Rename,
+        HiddenRename,
+
+        // Includes the remaining renames, whose hints may lack the target.
+        Removal,
+        HiddenRemoval,
+        MoveWithoutTarget,
+        HiddenMoveWithoutTarget,
+        RemainingHiddenRename,
+    }
+
     /// <summary>Returns each call once, in the order in which the calls were executed.</summary>
     /// <param name="changes">The hints and events, in the order of their arrival.</param>
     /// <param name="mayLackEvents">Returns whether events at or below a path may have been missed.</param>
@@ -18,14 +32,13 @@ internal static class NameJournal
     )
     {
         int[] partners = [.. Enumerable.Repeat(Unpaired, changes.Count)];
-
-        // The events that are the least likely to have another cause get their hints first.
-        foreach (int rank in changes.Where(static each => !each.IsHint).Select(Rank).Distinct().Order())
+        foreach (Rank rank in Enum.GetValues<Rank>().Where(rank => changes.Exists(each => HasRank(each, rank))))
         {
             PairEarlyHints(changes, partners, rank);
             PairLateHints(changes, partners, rank);
         }
 
+        SortPairsWithoutTargets(changes, partners);
         List<(int Position, NameChange Change, CallOutcome Outcome)> calls = [];
         int earliest = 0;
         foreach ((int index, NameChange change) in changes.Index())
@@ -36,7 +49,11 @@ internal static class NameJournal
                 // A late hint moves up to its event, but not past another hint. Nor does it move past a hidden call,
                 // which has waited until the node had read the earlier hints.
                 earliest = Math.Max(earliest, partner == Unpaired ? index : Math.Min(partner, index));
-                calls.Add((earliest, change, partner == Unpaired ? Assess(change) : CallOutcome.Succeeded));
+                calls.Add(
+                    partner == Unpaired
+                        ? (earliest, change, Assess(change))
+                        : (earliest, change.CompleteWith(changes[partner]), CallOutcome.Succeeded)
+                );
             }
             else if (partner == Unpaired || (change is { Remover: Remover.Hidden, IsMove: false } && partner < index))
             {
@@ -55,11 +72,19 @@ internal static class NameJournal
             : CallOutcome.NoEffect;
     }
 
-    private static int Rank(NameChange change) =>
-        (change.LacksTarget ? 2 : 0) + (change.Remover == Remover.Hidden ? 1 : 0);
+    private static bool HasRank(NameChange change, Rank rank) =>
+        change switch
+        {
+            { IsHint: true } => false,
+            { Remover: Remover.Outside, LacksTarget: true } => rank == Rank.MoveWithoutTarget,
+            { Remover: Remover.Outside } => rank == Rank.Removal || (change.IsMove && rank == Rank.Rename),
+            { LacksTarget: true } => rank == Rank.HiddenMoveWithoutTarget,
+            { IsMove: true } => rank is Rank.HiddenRename or Rank.RemainingHiddenRename,
+            _ => rank == Rank.HiddenRemoval,
+        };
 
     // A second hint for a path shows that the first one has had no event.
-    private static void PairEarlyHints(List<NameChange> changes, int[] partners, int rank)
+    private static void PairEarlyHints(List<NameChange> changes, int[] partners, Rank rank)
     {
         Dictionary<TreePath, int> hints = [];
         foreach ((int index, NameChange change) in changes.Index())
@@ -68,7 +93,11 @@ internal static class NameJournal
             {
                 hints[change.Path] = index;
             }
-            else if (Rank(change) == rank && hints.TryGetValue(change.Path, out int hint))
+            else if (
+                HasRank(change, rank)
+                && hints.TryGetValue(change.Path, out int hint)
+                && (rank >= Rank.Removal || changes[hint].Target is not null)
+            )
             {
                 TryPair(changes, partners, hint, index);
             }
@@ -76,15 +105,16 @@ internal static class NameJournal
     }
 
     // A late hint gets the last of the fitting events, because the earlier ones may have other causes.
-    private static void PairLateHints(List<NameChange> changes, int[] partners, int rank)
+    private static void PairLateHints(List<NameChange> changes, int[] partners, Rank rank)
     {
-        Dictionary<(TreePath Path, TreePath? Target), Stack<int>> events = [];
+        Dictionary<(TreePath Path, bool IsDirectory, TreePath? Target), Stack<int>> events = [];
         foreach ((int index, NameChange change) in changes.Index().Where(each => partners[each.Index] == Unpaired))
         {
-            if (!change.IsHint && Rank(change) == rank)
+            if (HasRank(change, rank))
             {
-                events.TryAdd((change.Path, change.Target), []);
-                events[(change.Path, change.Target)].Push(index);
+                TreePath? target = rank < Rank.Removal ? change.Target : null;
+                events.TryAdd((change.Path, change.IsDirectory, target), []);
+                events[(change.Path, change.IsDirectory, target)].Push(index);
             }
             else if (change.IsHint)
             {
@@ -94,10 +124,37 @@ internal static class NameJournal
 
         // A call whose event was missed may repeat an earlier hidden call.
         bool TryPop(int hint, TreePath? target) =>
-            events.GetValueOrDefault((changes[hint].Path, target)) is { Count: > 0 } earlier
+            events.GetValueOrDefault((changes[hint].Path, changes[hint].IsDirectory, target)) is { Count: > 0 } earlier
             && !(changes[hint].WasUnwatched && changes[earlier.Peek()].Remover == Remover.Hidden)
             && TryPair(changes, partners, hint, earlier.Peek())
             && earlier.TryPop(out _);
+    }
+
+    // Only their order shows which of a path's hints without targets belongs to a rename.
+    private static void SortPairsWithoutTargets(List<NameChange> changes, int[] partners)
+    {
+        int[] hints =
+        [
+            .. Enumerable
+                .Range(0, changes.Count)
+                .Where(index => changes[index] is { IsHint: true, Target: null } && partners[index] != Unpaired),
+        ];
+        HashSet<TreePath> renamed =
+        [
+            .. from hint in hints where changes[partners[hint]].Target is not null select changes[hint].Path,
+        ];
+        foreach (
+            IEnumerable<int> alike in hints
+                .Where(hint => renamed.Contains(changes[hint].Path))
+                .GroupBy(hint => (changes[hint].Path, changes[hint].IsDirectory))
+        )
+        {
+            int[] events = [.. alike.Select(hint => partners[hint]).Order()];
+            foreach ((int hint, int change) in alike.Zip(events))
+            {
+                (partners[hint], partners[change]) = (change, hint);
+            }
+        }
     }
 
     private static bool TryPair(List<NameChange> changes, int[] partners, int hint, int change)

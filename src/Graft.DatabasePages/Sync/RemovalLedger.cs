@@ -9,6 +9,9 @@ namespace Graft.DatabasePages;
 /// <param name="pathsMax">The number of records from which only the necessary ones are kept.</param>
 internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 {
+    // Each rebuild replays all changes. Beyond this limit, a file that moves during a pass is sent again.
+    private const int RebuildsPerPassMax = 16;
+
     // This is short because it delays the stop of an application that deletes its PID file.
     private static readonly TimeSpan HiddenQuietPeriod = TimeSpan.FromSeconds(1);
 
@@ -29,8 +32,10 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
     // The pass during which an event was last dropped, until that event is published.
     private long? _droppedIn;
 
-    // The history that includes the changes since the current pass began. Null if it is out of date.
-    private NameHistory? _latest;
+    // The newest history of the current pass, and the sources of the renames that it lacks.
+    private NameHistory _latest = new();
+    private HashSet<TreePath> _renamedSince = [];
+    private int _rebuilds;
 
     // The hidden calls that may be running, and the last move of a running one.
     private HiddenCalls _hidden;
@@ -107,7 +112,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         {
             if (_hints.Last is { } last && last.Path == path)
             {
-                (last.IsDirectory, _latest) = (true, null);
+                last.IsDirectory = true;
             }
         }
     }
@@ -127,27 +132,43 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
             if (isExchange)
             {
                 (_hints.Last!.Target, _hints.Last.IsRedundant) = (call.Path, true);
+                call.IsTargetDirectory = _hints.Last.IsDirectory;
+                _renamedSince.Add(target);
             }
 
             (call.Target, call.IsExchange) = (target, isExchange);
             call.IsDirectory |= hint == FileHint.RenamingTo;
-            (_hints, _latest) = (default, null);
+            _hints = default;
+            _renamedSince.Add(call.Path);
             return call.Path;
         }
     }
 
-    /// <summary>Forgets the last announced rename from a path.</summary>
+    /// <summary>Forgets a path's last announced exchange or directory rename, which may lack a target.</summary>
     internal void Retract(TreePath source)
     {
         lock (_gate)
         {
             int index = _changes.FindLastIndex(call =>
-                call is { IsHint: true, IsRedundant: false, Target: not null } && call.Path == source
+                call is { IsHint: true, IsRedundant: false }
+                && (call.IsDirectory || call.IsExchange)
+                && call.Path == source
             );
+            if (index >= 0 && _changes[index].IsExchange)
+            {
+                Remove(_changes.FindIndex(index, static call => call.IsRedundant));
+            }
+
+            Remove(index);
+        }
+
+        void Remove(int index)
+        {
             if (index >= 0)
             {
+                Count(_changes[index].Path, hints: -1, kind: null);
                 _changes.RemoveAt(index);
-                (_callCount, _latest) = (_callCount - 1, null);
+                _callCount--;
             }
         }
     }
@@ -168,7 +189,8 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         {
             if (_hiddenMove is { Target: null, IsTargetUnknown: false } move)
             {
-                (move.IsTargetUnknown, _latest) = (true, null);
+                move.IsTargetUnknown = true;
+                _renamedSince.Add(move.Path);
                 Count(move.Path, hints: -1, Kind.Deleted);
             }
         }
@@ -207,6 +229,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
             };
             _hiddenMove = move.Remover == Remover.Hidden ? move : _hiddenMove;
             Add(move, hints: -1, Kind.Deleted);
+            _renamedSince.Add(path);
             return move;
         }
     }
@@ -216,7 +239,8 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
     {
         lock (_gate)
         {
-            (move.Target, move.IsTargetUnknown, _latest) = (target, target is null, null);
+            (move.Target, move.IsTargetUnknown) = (target, target is null);
+            _renamedSince.Add(move.Path);
             if (_removals.TryGetValue(move.Path, out Removal removal))
             {
                 _removals[move.Path] = removal with { Last = Kind.Renamed };
@@ -263,6 +287,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
             _pass++;
             _awaited.Clear();
             _latest = History = new NameHistory();
+            (_renamedSince, _rebuilds) = ([], 0);
             foreach ((NameChange call, CallOutcome outcome) in Merge(mayLackEvents))
             {
                 History.Replay(call, outcome);
@@ -275,15 +300,23 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         }
     }
 
-    /// <summary>Returns a history of all recorded changes. Only the thread of the rounds may call this.</summary>
+    /// <summary>Returns a history with an entry's latest renames. Only the rounds' thread may call this.</summary>
+    /// <param name="origin">The entry's published path.</param>
+    /// <param name="isDirectory">Whether the entry is a directory.</param>
     /// <param name="mayLackEvents">Returns whether events at or below a path may have been missed.</param>
-    internal NameHistory GetLatestHistory(Func<TreePath, bool> mayLackEvents)
+    internal NameHistory GetLatestHistory(TreePath origin, bool isDirectory, Func<TreePath, bool> mayLackEvents)
     {
         lock (_gate)
         {
-            if (_latest is null)
+            TreePath source = _latest.Find(origin, isDirectory).Path;
+            while (!source.IsEmpty && !_renamedSince.Contains(source))
             {
-                _latest = new NameHistory();
+                source = source.Parent;
+            }
+
+            if (!source.IsEmpty && _rebuilds < RebuildsPerPassMax)
+            {
+                (_latest, _renamedSince, _rebuilds) = (new NameHistory(), [], _rebuilds + 1);
                 foreach ((NameChange call, CallOutcome outcome) in Merge(mayLackEvents))
                 {
                     _latest.Replay(call, outcome);
@@ -309,7 +342,8 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
                 }
             }
 
-            (History, _droppedIn) = (new NameHistory(), _droppedIn == _pass ? _pass : null);
+            _latest = History = new NameHistory();
+            _droppedIn = _droppedIn == _pass ? _pass : null;
         }
     }
 
@@ -401,7 +435,6 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
     {
         _changes.Add(change);
         _callCount += change.Remover == Remover.Outside ? 0 : 1;
-        _latest = null;
     }
 
     private void Forget(Predicate<NameChange> isObsolete)
@@ -409,7 +442,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         if (_changes.RemoveAll(isObsolete) > 0)
         {
             _changes.TrimExcess();
-            (_callCount, _latest) = (_changes.Count(static each => each.Remover != Remover.Outside), null);
+            _callCount = _changes.Count(static each => each.Remover != Remover.Outside);
         }
     }
 

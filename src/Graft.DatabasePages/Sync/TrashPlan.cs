@@ -64,8 +64,10 @@ internal sealed class TrashPlan
     private NameHistory History => _tracker.Removals.History;
 
     /// <summary>Returns whether a file was renamed and then lost, so that a new file must not overwrite it.</summary>
+    /// <remarks>Outside renames don't count, because an editor renames a file to a backup while saving it.</remarks>
     internal bool KeepsRenamed(TreePath file) =>
-        History.Find(file, isDirectory: false) is { IsRenamed: true, IsReplaced: false } fate
+        History.Find(file, isDirectory: false)
+            is { IsRenamed: true, IsRenamedOnlyFromOutside: false, IsReplaced: false } fate
         && fate.FindFileRemover(HasFile) == Remover.Outside;
 
     /// <param name="removed">The entries that leave their roots, with everything that remains inside them.</param>

@@ -168,6 +168,8 @@ public sealed partial class DirectorySyncTests
         var model = new RestorationModel(_files);
         (bool overflows, bool hasLateHints) = (seed % 2 == 0, seed % 3 == 0);
         Queue<(FileHint Hint, string Path)> hints = [];
+        bool hasRareCalls = seed % 7 < 3;
+        HashSet<string> renamedWithoutTarget = [];
         List<string> steps = [];
         int calls = 0;
         _files.Interleave = _ => Assert.InRange(++calls, 1, 1_000_000);
@@ -184,7 +186,7 @@ public sealed partial class DirectorySyncTests
                 && (taken is null || (taken.Kind == any.Kind && taken.Children.Count == 0));
             bool isHidden = random.Next(0, 3) < seed / 6 % 5;
             string target = $"{parent.Path}/{name}";
-            switch (random.Next(0, 19))
+            switch (random.Next(0, hasRareCalls ? 23 : 19))
             {
                 case 0 when taken is null:
                     steps.Add($"mkdir {target}");
@@ -214,6 +216,21 @@ public sealed partial class DirectorySyncTests
                     break;
                 case 19:
                     SendHints();
+                    break;
+                case 20 or 21 when any.Kind == LocalKind.File:
+                    await ExchangeAsync(any, Pick([.. any.Parent!.Children.Values]), isOldSupervisor: step % 3 == 0);
+                    break;
+                case 22 when any.Kind == LocalKind.File:
+                    steps.Add($"exclude {any.Path}");
+                    model.OnCall(any, null, isHidden: false, mayLackEvent: _sync.IsScanPending());
+                    Announce((FileHint.Removing, any.Path));
+                    _files.Rename(any, _files.Root, "cache");
+                    _files.Delete(any);
+                    break;
+                case >= 20 when any.Kind == LocalKind.Directory && any != _files.Root:
+                    steps.Add($"failed move out {any.Path}");
+                    Announce((FileHint.Removing, any.Path), (FileHint.RemovingDirectory, any.Path));
+                    Announce((FileHint.RenameFailed, any.Path));
                     break;
             }
 
@@ -252,17 +269,48 @@ public sealed partial class DirectorySyncTests
                 hints.Enqueue((FileHint.RemovingDirectory, inode.Path));
             }
 
-            if (target is not null)
+            if (target is not null && (isDirectory || !OmitsTarget(inode)))
             {
                 hints.Enqueue((isDirectory ? FileHint.RenamingTo : FileHint.RenamingFileTo, target));
             }
 
+            Announce();
+            call();
+        }
+
+        // The supervisor of 0.5.0 sends no target for a file, so only an event that fits no other hint can show it.
+        bool OmitsTarget(ModelInode file)
+        {
+            bool omits = hasRareCalls && seed % 5 < 3 && !_sync.IsScanPending() && renamedWithoutTarget.Add(file.Path);
+            steps[^1] += omits ? " (no target)" : "";
+            return omits;
+        }
+
+        async Task ExchangeAsync(ModelInode one, ModelInode other, bool isOldSupervisor)
+        {
+            if (other == one || other.Kind != LocalKind.File)
+            {
+                return;
+            }
+
+            steps.Add($"{(isOldSupervisor ? "old " : "")}exchange {one.Path} {other.Path}");
+            model.OnCall(one, other.Path, isHidden: false, _sync.IsScanPending(), isExchange: true);
+            model.OnCall(other, one.Path, isHidden: false, _sync.IsScanPending(), isExchange: true);
+            Announce((FileHint.Removing, one.Path), (FileHint.Removing, other.Path));
+            Announce(isOldSupervisor ? [] : [(FileHint.Exchanging, other.Path)]);
+            _files.Exchange(one, other)();
+
+            // Without its own hint, an exchange looks like a rename and its reversal until it is published.
+            await (isOldSupervisor ? PublishAsync() : Task.CompletedTask);
+        }
+
+        void Announce(params (FileHint Hint, string Path)[] added)
+        {
+            Array.ForEach(added, hints.Enqueue);
             if (!hasLateHints)
             {
                 SendHints();
             }
-
-            call();
         }
 
         void SendHints()
@@ -279,6 +327,7 @@ public sealed partial class DirectorySyncTests
             SendHints();
             steps.Add("publish");
             model.OnPublished();
+            renamedWithoutTarget.Clear();
             return CommitAsync();
         }
     }

@@ -70,7 +70,9 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
 
         _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/a"));
+        _sync.Add(FileHint.RemovingDirectory, Parent, TreePath.Of("r/a"));
         _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/b"));
+        _sync.Add(FileHint.RemovingDirectory, Parent, TreePath.Of("r/b"));
         _sync.Add(FileHint.Exchanging, Parent, TreePath.Of("r/b"));
         (succeeds ? _files.Exchange(a, b) : null)?.Invoke();
         Array.ForEach(wiped, _files.Delete);

@@ -12,7 +12,7 @@ internal sealed class RestorationModel(ModelFileSystem files)
     private readonly Dictionary<byte, TrackedFile> _files = [];
 
     /// <summary>Precedes the application's deletion or rename.</summary>
-    internal void OnCall(ModelInode inode, string? target, bool isHidden, bool mayLackEvent)
+    internal void OnCall(ModelInode inode, string? target, bool isHidden, bool mayLackEvent, bool isExchange = false)
     {
         string source = inode.Path;
         if (inode.Kind == LocalKind.Directory)
@@ -43,7 +43,7 @@ internal sealed class RestorationModel(ModelFileSystem files)
         if (target is not null)
         {
             (file.Path, file.Unconfirmed) = (target, mayLackEvent ? source : null);
-            if (files.Find(target) is { } replaced)
+            if (!isExchange && files.Find(target) is { } replaced)
             {
                 file.Replaced.AddRange([_files[replaced.Data[0]], .. _files[replaced.Data[0]].Replaced]);
             }

@@ -1,0 +1,179 @@
+using Graft.Swarm;
+
+namespace Graft.DatabasePages.Tests.Simulated;
+
+// Renames whose hints lack a target, and renames without hints.
+public sealed partial class DirectorySyncTests
+{
+    [Theory]
+    [InlineData("renamed")]
+    [InlineData("excluded")]
+    [InlineData("exchanged")]
+    public async Task A_late_hint_without_a_target_does_not_explain_a_later_deletion(string call)
+    {
+        (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
+        await CommitAsync();
+        if (call is "exchanged")
+        {
+            _files.Exchange(a, b)();
+            SendHint(FileHint.Removing, "r/a", "r/b");
+        }
+        else
+        {
+            _files.Rename(a, _files.Root, call is "renamed" ? "b" : "cache");
+            Write(_files.Root, [3], "a");
+            SendHint(FileHint.Removing, "r/a");
+        }
+
+        await CommitAsync();
+
+        _files.Delete(_files.Find("r/a")!);
+        await CommitAsync();
+
+        Assert.Equal(["r/a", "r/b"], await RestoreTrashAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Hints_without_targets_get_a_rename_and_a_deletion_in_their_order(bool isLate)
+    {
+        ModelInode file = Write(_files.Root, [1], "a");
+        await CommitAsync();
+
+        SendHint(FileHint.Removing, isLate ? [] : ["r/a"]);
+        _files.Rename(file, _files.Root, "b");
+        _files.Delete(Write(_files.Root, [2], "a"));
+        SendHint(FileHint.Removing, isLate ? ["r/a", "r/a"] : ["r/a"]);
+        _files.Delete(file);
+        await CommitAsync();
+
+        Assert.Equal([1], await RestoreContentsAsync());
+    }
+
+    [Theory]
+    [InlineData("r/a", false)]
+    [InlineData("r/a", true)]
+    [InlineData("r/b", false)]
+    [InlineData("r/b", true)]
+    public async Task An_exchanged_file_returns_after_an_outside_deletion(string deleted, bool overflows)
+    {
+        (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
+        await CommitAsync();
+        if (overflows)
+        {
+            _files.Report(FileEventKind.Overflow, "");
+        }
+
+        SendHint(FileHint.Removing, "r/a", "r/b");
+        SendHint(FileHint.Exchanging, "r/b");
+        _files.Exchange(a, b)();
+        _files.Delete(_files.Find(deleted)!);
+        await CommitAsync();
+
+        Assert.Equal([1, 2], await RestoreContentsAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_directory_whose_move_out_of_the_roots_failed_returns_after_a_wipe(bool isPublished)
+    {
+        ModelInode file = Write(AddDirectory("d"), [1]);
+        await CommitAsync();
+        FailToMoveOut("r/d");
+        await (isPublished ? CommitAsync() : Task.CompletedTask);
+
+        Array.ForEach([file, file.Parent!], _files.Delete);
+        await CommitAsync();
+
+        Assert.Equal(["r/d", "r/d/file"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public async Task A_failed_move_out_of_the_roots_does_not_retract_an_earlier_rename()
+    {
+        ModelInode directory = AddDirectory("d");
+        Write(directory, [1]);
+        await CommitAsync();
+        _files.Report(FileEventKind.Overflow, "");
+
+        RenameAsApplication(directory, "e");
+        AddDirectory("d");
+        FailToMoveOut("r/d");
+        Array.ForEach([.. directory.Walk().Reverse()], _files.Delete);
+        await CommitAsync();
+
+        Assert.Equal(["r/d", "r/e", "r/e/file"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public void A_retracted_hint_does_not_offset_an_outside_deletion()
+    {
+        var ledger = new RemovalLedger(_clock);
+        TreePath path = TreePath.Of("r/d");
+        ledger.Announce(path);
+        ledger.AnnounceDirectory(path);
+
+        ledger.Retract(path);
+        Assert.Equal((0, false), (ledger.CallCount, ledger.HasRecent));
+        ledger.OnDeleted(path, isDirectory: true, isIndependent: false, mayBeHidden: false);
+
+        Assert.True(ledger.HasRecent);
+    }
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 16)]
+    public void A_pass_replays_the_changes_again_only_for_a_few_renames(bool isRenamed, int expected)
+    {
+        var ledger = new RemovalLedger(_clock);
+        ledger.BeginPass(static _ => false, static _ => true);
+        HashSet<NameHistory> histories = [ledger.History];
+
+        for (int i = 0; i < 100; i++)
+        {
+            ledger.Announce(TreePath.Of(isRenamed ? $"r/{i}" : $"r/other/{i}"));
+            ledger.AnnounceTarget(TreePath.Of($"r/new/{i}"), FileHint.RenamingTo);
+            histories.Add(ledger.GetLatestHistory(TreePath.Of($"r/{i}/file"), isDirectory: false, static _ => true));
+        }
+
+        Assert.Equal(expected, histories.Count - 1);
+    }
+
+    [Theory]
+    [InlineData(false, "r/site.conf")]
+    [InlineData(true, "r/site.conf r/site.conf.restored")]
+    public async Task An_editors_deleted_backup_returns_only_if_the_application_renamed_it(
+        bool renames,
+        string expected
+    )
+    {
+        ModelInode old = Write(_files.Root, [1], "site.conf");
+        await CommitAsync();
+
+        _files.Rename(old, _files.Root, "site.conf~");
+        Write(_files.Root, [2], "site.conf");
+        if (renames)
+        {
+            RenameAsApplication(old, "kept");
+        }
+
+        _files.Delete(old);
+        await CommitAsync();
+
+        Assert.Equal(expected, string.Join(' ', await RestoreTrashAsync()));
+        Assert.Equal([2], _log.Read("r/site.conf")!);
+    }
+
+    // The supervisor sends no target that is outside the roots.
+    private void FailToMoveOut(string directory)
+    {
+        SendHint(FileHint.Removing, directory);
+        SendHint(FileHint.RemovingDirectory, directory);
+        SendHint(FileHint.RenameFailed, directory);
+    }
+
+    private void SendHint(FileHint hint, params string[] paths) =>
+        Array.ForEach(paths, path => _sync.Add(hint, Parent, TreePath.Of(path)));
+}
