@@ -67,7 +67,7 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
     internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);
 
     /// <summary>Records a rename, unless its target will make it fail.</summary>
-    /// <remarks>The node replays a directory's rename to attribute deletions, so it must learn of a failure.</remarks>
+    /// <remarks>The node must learn of a failed exchange or directory rename, because it replays them.</remarks>
     internal void OnRename(int thread, CallerPath from, CallerPath to, bool isExchange)
     {
         FileKind kind = from.Status.Kind;
@@ -83,7 +83,13 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
             isSent &= TrySendRemoval(thread, FindReplicated(thread, to, to.Status.Kind), to.Status.Kind);
         }
 
-        if (isSent && (kind == FileKind.Directory || (isExchange && to.Status.Kind == FileKind.Directory)))
+        if (
+            isSent
+            && (
+                kind == FileKind.Directory
+                || (isExchange && (tracker is not null || to.Status.Kind == FileKind.Directory))
+            )
+        )
         {
             byte[] target = FindReplicated(thread, to, kind).ToArray();
             TrySendName(isExchange ? HintKind.Exchanging : HintKind.RenamingTo, thread, target);

@@ -102,6 +102,8 @@ public sealed class HintTests : IDisposable
             libc.renameat2(-100, b"current/b", -100, b"current/c", 2)
             os.rename("current/c", "current/d")
             os.rename("current/d", "current/d.log")
+            for name in "current/e", "current/f": os.symlink("x", name)
+            libc.renameat2(-100, b"current/e", -100, b"current/f", 2)
             """
         );
 
@@ -120,6 +122,9 @@ public sealed class HintTests : IDisposable
                 "Removing site/c",
                 "RenamingTo site/d",
                 "Removing site/d",
+                "Removing site/e",
+                "Removing site/f",
+                "Exchanging site/f",
             ],
             node.Hints.Where(static hint => hint.Kind != HintKind.RemovingDirectory)
                 .Select(static hint => $"{hint.Kind} {hint.Path}")
