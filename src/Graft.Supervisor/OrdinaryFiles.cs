@@ -80,7 +80,12 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
         bool isSent = TrySendRemoval(thread, source, kind);
         if (isExchange)
         {
-            isSent &= TrySendRemoval(thread, FindReplicated(thread, to, to.Status.Kind), to.Status.Kind);
+            ReadOnlySpan<byte> other = FindReplicated(thread, to, to.Status.Kind);
+            if (TrySendRemoval(thread, other, to.Status.Kind) != isSent)
+            {
+                BeginLeaving(isSent ? source : other, isSent ? from.Status : to.Status);
+                return;
+            }
         }
 
         if (
@@ -135,6 +140,16 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
 
     private ReadOnlySpan<byte> FindReplicated(int thread, CallerPath path, FileKind kind) =>
         tracker is null ? path.Real : tracker.OnNameChange(thread, path, kind == FileKind.Directory);
+
+    // An exchange with an entry that isn't replicated moves the other entry out of the roots.
+    private void BeginLeaving(ReadOnlySpan<byte> source, in FileStatus entry)
+    {
+        if (entry.Kind == FileKind.Directory)
+        {
+            byte[] real = source.ToArray();
+            tracker?.BeginRename(new RunningRename(real, [], entry.Identity, () => SendFailure(real)));
+        }
+    }
 
     private void SendFailure(byte[] source)
     {

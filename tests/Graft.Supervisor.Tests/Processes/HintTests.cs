@@ -104,6 +104,11 @@ public sealed class HintTests : IDisposable
             os.rename("current/d", "current/d.log")
             for name in "current/e", "current/f": os.symlink("x", name)
             libc.renameat2(-100, b"current/e", -100, b"current/f", 2)
+            # An exchange between two mounts fails, whichever side is replicated.
+            for name in "outside", "current/g": os.mkdir(name)
+            assert libc.renameat2(-100, b"alias/g", -100, b"outside", 2) == -1
+            assert libc.renameat2(-100, b"outside", -100, b"alias/g", 2) == -1
+            os.rmdir("current/g")
             """
         );
 
@@ -125,6 +130,11 @@ public sealed class HintTests : IDisposable
                 "Removing site/e",
                 "Removing site/f",
                 "Exchanging site/f",
+                "Removing site/g",
+                "RenameFailed site/g",
+                "Removing site/g",
+                "RenameFailed site/g",
+                "Removing site/g",
             ],
             node.Hints.Where(static hint => hint.Kind != HintKind.RemovingDirectory)
                 .Select(static hint => $"{hint.Kind} {hint.Path}")
