@@ -67,7 +67,7 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
     internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);
 
     /// <summary>Records a rename, unless its target will make it fail.</summary>
-    /// <remarks>The node must learn of a failed exchange or directory rename, because it replays them.</remarks>
+    /// <remarks>The node replays a directory's rename to attribute deletions, so it must learn of a failure.</remarks>
     internal void OnRename(int thread, CallerPath from, CallerPath to, bool isExchange)
     {
         FileKind kind = from.Status.Kind;
@@ -88,22 +88,18 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
             }
         }
 
-        if (
-            isSent
-            && (
-                kind == FileKind.Directory
-                || (isExchange && (tracker is not null || to.Status.Kind == FileKind.Directory))
-            )
-        )
+        if (isSent && (kind == FileKind.Directory || (isExchange && to.Status.Kind == FileKind.Directory)))
         {
             byte[] target = FindReplicated(thread, to, kind).ToArray();
             TrySendName(isExchange ? HintKind.Exchanging : HintKind.RenamingTo, thread, target);
             byte[] real = source.ToArray();
             tracker?.BeginRename(new RunningRename(real, target, from.Status.Identity, () => SendFailure(real)));
         }
-        else if (isSent && !isExchange && tracker is not null)
+        else if (isSent && tracker is not null)
         {
-            TrySendName(HintKind.RenamingFileTo, thread, FindReplicated(thread, to, kind));
+            // The outcome isn't tracked, because that would make concurrent calls on these files wait.
+            HintKind hint = isExchange ? HintKind.Exchanging : HintKind.RenamingFileTo;
+            TrySendName(hint, thread, FindReplicated(thread, to, kind));
         }
     }
 

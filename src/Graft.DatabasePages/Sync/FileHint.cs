@@ -41,7 +41,7 @@ internal enum FileHint : byte
     /// <summary>Follows the <see cref="Removing"/> of a directory, which older nodes still need.</summary>
     RemovingDirectory = 11,
 
-    /// <summary>The last announced exchange, or rename of a directory, from this path has failed.</summary>
+    /// <summary>The last announced rename or exchange of a directory from this path has failed.</summary>
     RenameFailed = 12,
 
     /// <summary>

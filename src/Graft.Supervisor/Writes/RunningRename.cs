@@ -1,6 +1,6 @@
 namespace Graft.Supervisor;
 
-/// <summary>A directory's rename, or an exchange, that the node knows about. Seccomp reports no outcome.</summary>
+/// <summary>A directory's rename that the node knows about, and whose outcome seccomp doesn't report.</summary>
 /// <param name="Source">The real path before the rename.</param>
 /// <param name="Target">The real path afterwards; empty if the directory leaves the replicated ones.</param>
 /// <param name="Identity">The entry at the source.</param>
