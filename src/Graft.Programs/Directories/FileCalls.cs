@@ -24,6 +24,14 @@ internal static unsafe class FileCalls
     internal const int NoSpace = 28;
     internal const int NotEmpty = 39;
 
+    // The commands F_OFD_GETLK and F_OFD_SETLK, and the lock types, of fcntl(2). The offset spells "Graft".
+    private const int TestLock = 36;
+    private const int SetLock = 37;
+    private const long SharedLock = 0;
+    private const long ExclusiveLock = 1;
+    private const long NoLock = 2;
+    private const long LockOffset = 0x4772616674;
+
     private const int NotDirectory = 20;
     private const int LinkLoop = 40;
     private const int SymbolicLinkItself = 0x100;
@@ -209,17 +217,20 @@ internal static unsafe class FileCalls
     /// </summary>
     internal static bool TryLock(int directory)
     {
-        // The commands F_OFD_GETLK and F_OFD_SETLK, and the lock types, of fcntl(2). The offset spells "Graft".
-        const int Test = 36;
-        const int Set = 37;
-        const long Shared = 0;
-        const long Exclusive = 1;
-        const long Unlocked = 2;
-        const long Offset = 0x4772616674;
-        long* range = stackalloc long[] { Shared, Offset, 1, 0 };
-        Call(Number.FileControl, directory, Set, (nint)range);
-        range[0] = Exclusive;
-        return Call(Number.FileControl, directory, Test, (nint)range) < 0 || (range[0] & 0xFFFF) == Unlocked;
+        long* range = stackalloc long[] { SharedLock, LockOffset, 1, 0 };
+        Call(Number.FileControl, directory, SetLock, (nint)range);
+        range[0] = ExclusiveLock;
+        return Call(Number.FileControl, directory, TestLock, (nint)range) < 0 || (range[0] & 0xFFFF) == NoLock;
+    }
+
+    /// <summary>
+    /// Releases the lock of <see cref="TryLock"/>. Closing isn't enough, because a child process that is starting has
+    /// a copy of the descriptor until its exec (fcntl(2), "Open file description locks").
+    /// </summary>
+    internal static void Unlock(int directory)
+    {
+        long* range = stackalloc long[] { NoLock, LockOffset, 1, 0 };
+        Call(Number.FileControl, directory, SetLock, (nint)range);
     }
 
     internal static int CreateWatcher() => Call(Number.WatcherCreate, Linux.DoNotWait | Linux.CloseOnExecute);

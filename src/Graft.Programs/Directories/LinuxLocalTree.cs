@@ -58,6 +58,7 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     {
         foreach (Root root in _roots.Values)
         {
+            FileCalls.Unlock(root.Descriptor);
             FileCalls.Close(root.Descriptor);
         }
 
