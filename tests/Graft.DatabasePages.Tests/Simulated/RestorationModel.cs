@@ -33,7 +33,7 @@ internal sealed class RestorationModel(ModelFileSystem files)
             return;
         }
 
-        // If a rename had no event, a call at its source can't be told from a retry after its failure.
+        // If a rename had no event, a call at its source is indistinguishable from a retry after the rename failed.
         foreach (TrackedFile each in _files.Values.Where(each => each.Unconfirmed == source))
         {
             each.IsAmbiguous = true;
