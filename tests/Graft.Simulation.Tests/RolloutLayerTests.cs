@@ -12,6 +12,7 @@ public sealed class RolloutLayerTests
     [InlineData(12)]
     [InlineData(33)] // A witness is lost between its predecessor's removal and its own first vote.
     [InlineData(104)] // After a scale-down, each restart leaves the other nodes without a leader for a moment.
+    [InlineData(145)] // The newest snapshot doesn't list its only holder as a member.
     public void A_rollout_that_watches_only_readiness_loses_no_write(ulong seed) =>
         Assert.Null(new RolloutLayer().Simulate(seed, null).Failure);
 

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Tests.Machines;
 
 namespace Graft.Tests;
@@ -109,6 +110,40 @@ public sealed class SnapshotSourceTests
 
             Assert.Equal((1, 0), (logs["a"].Count(SnapshotSent), logs["b"].Count(SnapshotSent)));
             Assert.Equal("first", await MemoryCluster.ReadAsync(late));
+        });
+
+    // "b" is a member in the leader's snapshot, but not in the newer one that it got from "c". A search for the newer
+    // snapshot therefore doesn't ask "b".
+    [Fact]
+    public void A_snapshot_from_before_its_holder_rejoined_does_not_keep_a_node_from_catching_up() =>
+        MemoryCluster.Play(async world =>
+        {
+            Dictionary<string, TestLog> logs = await StartAsync(world);
+            NodeId holder = world.Nodes["b"].Id;
+            await world.StopAsync("b");
+            await world.World.DelayAsync(TimeSpan.FromSeconds(10));
+            await MemoryCluster.WriteAsync(world.Leader, "with b");
+            await world.Leader.Group().TakeSnapshotAsync();
+            Roster roster = world.Leader.Group().Roster;
+            await roster.ChangeNowAsync(new MembersRequest(MembershipChange.None.Remove(holder)));
+            await MemoryCluster.WriteAsync(world.Leader, "without b");
+            await AppliedAsync(world, "c", 3);
+            await world.Nodes["c"].Group().TakeSnapshotAsync();
+            await roster.ChangeNowAsync(
+                new MembersRequest(MembershipChange.None.AddLearner(holder))
+                {
+                    Addresses = [(holder, MemoryCluster.At("b"))],
+                    Force = true,
+                }
+            );
+            await world.StartAsync("b", "a");
+            await AppliedAsync(world, "b", 3);
+            world.Network.Cut("c", "d");
+
+            GraftNode late = await world.StartAsync("d", "a");
+
+            Assert.Equal("first,with b,without b", await MemoryCluster.ReadAsync(late));
+            Assert.Equal((1, 1), (logs["a"].Count(SnapshotSent), logs["c"].Count(SnapshotSent)));
         });
 
     // The leader refuses because it isn't sending a snapshot to "c".

@@ -24,6 +24,9 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
 
     private readonly ConcurrentDictionary<(GroupId Group, NodeId Node), Instant> _distrusted = new();
 
+    // The member whose snapshot the leader was last asked to offer.
+    private readonly ConcurrentDictionary<GroupId, NodeId> _proposed = new();
+
     /// <summary>
     /// Temporarily avoids holders that claimed to have a snapshot but failed to deliver. Retrying them immediately
     /// would loop forever.
@@ -77,19 +80,32 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
             return [.. holders, leader];
         }
 
-        SnapshotPlace newest = held[..^1]
-            .Select(static place => place ?? default)
-            .Append(default)
-            .MaxBy(static place => place.Last.Index);
-        SnapshotPlace? own = held[^1];
-        bool isAnother =
-            newest.Last.Index > offered.Last.Index
-                ? await IsOfferedAsync(newest)
-                : own is { } other && other.Last != offered.Last && await IsOfferedAsync(default);
-        return isAnother ? [] : [leader];
+        int newest = Enumerable
+            .Range(0, others.Length)
+            .Where(i => held[i]?.Last.Index > offered.Last.Index)
+            .OrderByDescending(i => held[i]!.Value.Last.Index)
+            .FirstOrDefault(-1);
+        if (newest >= 0)
+        {
+            _proposed[group] = others[newest];
+            return await IsOfferedAsync(held[newest]!.Value) ? [] : [leader];
+        }
 
-        // A default place asks the leader to offer its own snapshot again, because the holder of the offered snapshot
-        // has become unavailable.
+        if (held[^1] is not { } own || own.Last == offered.Last)
+        {
+            return [leader];
+        }
+
+        // The holder of the offered snapshot is unavailable, or isn't a member in that snapshot. The search for the
+        // leader's snapshot might find the same holder again, and the two offers would alternate forever.
+        if (_proposed.TryRemove(group, out NodeId proposed))
+        {
+            RecordFailed(group, [proposed]);
+        }
+
+        return await IsOfferedAsync(default) ? [] : [leader];
+
+        // A default place asks the leader to offer its own snapshot again.
         async Task<bool> IsOfferedAsync(SnapshotPlace place) =>
             await CallAsync(leader, CallMethod.OfferSnapshot, group, place.Encode(), cancellation) is not null;
     }
