@@ -282,7 +282,7 @@ public sealed class DatabaseFileTests : IDisposable
         MakeReordered(key, kind, last);
         using DatabaseFile file = DatabaseFile.Open(PathOf("one"));
 
-        Assert.Equal(expected, file.FindFault(lacksCollation: null, out string? undecided));
+        Assert.Equal(expected, file.Check(lacksCollation: null, out string? undecided).Fault);
         Assert.NotNull(undecided);
     }
 
@@ -302,7 +302,7 @@ public sealed class DatabaseFileTests : IDisposable
             vfs: null
         );
 
-        Assert.Contains(IntegrityCheck.Faults(connection), static fault => fault == $"{IndexRepair.InTable}t");
+        Assert.Contains(IntegrityCheck.Faults(connection).Faults, static fault => fault == $"{IndexRepair.InTable}t");
         Assert.Null(StoredDataCheck.Verdict(connection));
     }
 

@@ -7,7 +7,7 @@ using Graft.Storage;
 
 namespace Graft.Cli;
 
-/// <summary>A downloaded and verified backup of a cluster's database.</summary>
+/// <summary>A downloaded and checked backup of a cluster's database.</summary>
 /// <param name="Database">The backup file.</param>
 /// <param name="Node">The node that served the backup.</param>
 /// <param name="Index">
@@ -33,13 +33,16 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// <summary>Whether the database was copied during an unfinished restore, and may lack data.</summary>
     internal bool IsRestoring { get; private init; }
 
+    /// <summary>False if the check couldn't decide whether the file is intact. It then isn't the last backup.</summary>
+    internal bool IsVerified => Database.WhyUnverified.Count == 0;
+
     /// <summary>The stored file, if it is encrypted.</summary>
     internal EncryptedFile? Encrypted { get; private init; }
 
     /// <summary>Makes the file count as the last backup, if it doesn't yet.</summary>
     internal required BackupConfirmation Confirmation { get; init; }
 
-    /// <summary>Downloads a backup. The file appears at the path only when complete, durable and verified.</summary>
+    /// <summary>Downloads a backup. The file appears at the path only when complete, durable and checked.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="connection">The connection to the cluster.</param>
     /// <param name="path">The destination file.</param>
@@ -92,7 +95,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
                 : LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt);
             EncryptedFile? encrypted = await output.PlaceAsync(partial, BackupContent.File, cancellation);
             NodeAddress node = http.Node;
-            if (countsAsBackup)
+            if (countsAsBackup && database.WhyUnverified.Count == 0)
             {
                 await confirmation.SendAsync(run, http);
             }

@@ -11,6 +11,7 @@ internal static class ClusterBackup
         List<(Invocation Run, Backup Backup)> stored = [];
         List<string> omitted = [];
         List<string> withoutSettings = [];
+        List<string> unverified = [];
         foreach (DatabaseInfo database in await DatabaseCalls.ListAsync(run, cancellation, isStale))
         {
             if (database.Phase == DatabasePhase.Unregistered)
@@ -30,7 +31,7 @@ internal static class ClusterBackup
 
         await directory.CompleteAsync(run, cancellation);
         run.Inform("a backup has no accounts or webhooks; an archive does (graft help continuous-backup)");
-        foreach ((Invocation selected, Backup backup) in stored)
+        foreach ((Invocation selected, Backup backup) in stored.Where(static each => each.Backup.IsVerified))
         {
             using var http = new NodeHttp(selected, [backup.Node]);
             await backup.Confirmation.SendAsync(selected, http);
@@ -40,12 +41,16 @@ internal static class ClusterBackup
             omitted.Count > 0
                 ? Words.Count(omitted.Count, "database")
                 : $"the settings of {Words.Count(withoutSettings.Count, "database")}";
-        return omitted.Count == 0 && withoutSettings.Count == 0
+        bool hasAll = omitted.Count == 0 && withoutSettings.Count == 0;
+        return hasAll && unverified.Count == 0
             ? 0
             : throw new FailureException(
-                new Failure(FailureCode.Incomplete, $"the backup omits {missing}")
+                new Failure(
+                    FailureCode.Incomplete,
+                    hasAll ? "the backup was saved, but can't be verified" : $"the backup omits {missing}"
+                )
                 {
-                    Facts = [.. omitted, .. withoutSettings],
+                    Facts = [.. omitted, .. withoutSettings, .. unverified],
                 }
             );
 
@@ -89,6 +94,12 @@ internal static class ClusterBackup
                 directory.Add(database.Name, backup.Database, backup.Index);
                 directory.Expect(database.Name, database.MaxBytes, backup.IsRestoring);
                 stored.Add((selected, backup));
+                if (!backup.IsVerified)
+                {
+                    unverified.Add(
+                        $"{database.Name} isn't verified: {string.Join("; ", backup.Database.WhyUnverified)}"
+                    );
+                }
             }
             catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
             {

@@ -24,7 +24,10 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// <summary>Why this SQLite can't check an application's database, or null if the file was checked.</summary>
     internal string? WhyUnchecked { get; init; }
 
-    /// <summary>Whether the order of indexes couldn't be verified, for lack of an extension's collation.</summary>
+    /// <summary>Why the check couldn't decide whether the file is intact, and what to do; otherwise empty.</summary>
+    internal IReadOnlyList<string> WhyUnverified { get; private init; } = [];
+
+    /// <summary>Whether the order of indexes is unverified, usually for lack of an extension's collation.</summary>
     internal bool IsOrderUnchecked { get; private init; }
 
     /// <summary>A fault in an index that is either corruption or the result of a missing collation.</summary>
@@ -79,9 +82,10 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
             extensions ??= ExtensionSet.None;
             file.Use(extensions);
             string? undecided = null;
-            if (!isToBeLoaded && file.FindFault(lacksCollation, out undecided) is { } fault)
+            CheckResult? result = isToBeLoaded ? null : file.Check(lacksCollation, out undecided);
+            if (result?.Fault is { } fault)
             {
-                throw lacksCollation is null && undecided is not null
+                throw lacksCollation is null && IndexRepair.IsOfIndex(fault)
                     ? Undecided($"the database '{path}'", fault, extensions)
                     : new FailureException(
                         new Failure(FailureCode.Refused, $"the database '{path}' is corrupt") { Facts = [fault] }
@@ -106,7 +110,8 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
                 BrokenKeys = isToBeLoaded ? file.FindBrokenKeys() : [],
                 Needs = needs,
                 Refusal = refusal,
-                IsOrderUnchecked = lacksCollation ?? undecided is not null,
+                IsOrderUnchecked = result?.WhyIncomplete is not null || (lacksCollation ?? undecided is not null),
+                WhyUnverified = result?.WhyIncomplete is { } reason ? [reason, "fix that error, and repeat the command"] : [],
                 UndecidedFault = undecided,
             };
         }

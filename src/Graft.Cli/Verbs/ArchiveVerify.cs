@@ -144,6 +144,16 @@ internal static class ArchiveVerify
                     );
                 }
 
+                if (database.WhyUnverified.Count > 0)
+                {
+                    throw new FailureException(
+                        new Failure(FailureCode.Refused, "the database can't be verified")
+                        {
+                            Facts = [.. database.WhyUnverified],
+                        }
+                    );
+                }
+
                 var restored = new RestoredDatabase(database, source, replay.Applied.Index, replay.Time, IsEnd: false)
                 {
                     Export = export,

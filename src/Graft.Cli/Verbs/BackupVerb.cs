@@ -35,7 +35,7 @@ internal static class BackupVerb
                 "The backup is an ordinary SQLite database with a consistent copy of your schema",
                 "and data. It doesn't include the cluster's users, tokens, settings or webhooks.",
                 "The cluster keeps accepting writes during the backup. The backup file appears",
-                "under its final name only after it has been fully downloaded and verified. If",
+                "under its final name only after it has been fully downloaded and checked. If",
                 "the cluster replicates a custom state machine instead of SQLite, the backup",
                 "contains a snapshot of each Raft group.",
                 "--timeout limits each wait for a node or a quorum, but not the time that a",
@@ -145,13 +145,21 @@ internal static class BackupVerb
             }
 
             await GroupLabels.ReportOmittedAsync(run, backup.Node, cancellation);
-            return 0;
+            return backup.IsVerified
+                ? 0
+                : throw new FailureException(
+                    new Failure(FailureCode.Incomplete, $"the backup '{output}' was saved, but can't be verified")
+                    {
+                        Facts = [.. backup.Database.WhyUnverified],
+                    }
+                );
         });
     }
 
     private static string DescribeCheck(LocalDatabase database) =>
         database.WhyUnchecked is { } reason
-            ? $"not verified, because graft's SQLite can't read the schema ({PlainText.Of(reason)})"
+            ? $"not verified, because graft's SQLite can't check the file ({PlainText.Of(reason)})"
+        : database.WhyUnverified.Count > 0 ? "not verified"
         : database.IsOrderUnchecked ? "verified, except for the index order, which depends on an extension"
         : "verified, no errors found";
 

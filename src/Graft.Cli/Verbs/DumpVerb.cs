@@ -38,7 +38,7 @@ internal static class DumpVerb
             await using var connection = new Connection(run);
             using var scratch = new ScratchDirectory();
             string copy = scratch.PathOf("dump.db");
-            await Backup.FetchAsync(
+            Backup backup = await Backup.FetchAsync(
                 run,
                 connection,
                 copy,
@@ -48,6 +48,11 @@ internal static class DumpVerb
                 target.File,
                 isDraft: true
             );
+            if (!backup.IsVerified)
+            {
+                run.Warn($"warning: the data isn't verified: {string.Join("; ", backup.Database.WhyUnverified)}");
+            }
+
             try
             {
                 using DatabaseFile file = DatabaseFile.Open(copy, run.SqliteLibrary);

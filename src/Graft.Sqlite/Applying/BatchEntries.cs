@@ -292,7 +292,7 @@ internal sealed class BatchEntries(
         }
 
         // Without a completed check, this node could reject an entry that the other nodes repair and apply.
-        if (corruption.Check() is not null || corruption.IsInconclusive)
+        if (corruption.Check(session.Rules) is not null || corruption.IsInconclusive)
         {
             throw exception;
         }

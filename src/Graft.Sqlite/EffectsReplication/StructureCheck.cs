@@ -86,7 +86,11 @@ internal sealed class StructureCheck(ReplicaServices services, Func<ReaderPin> p
 
         // Comparing indexes with their tables evaluates users' expressions.
         using var scope = MemoryScope.Enter(services.Memory);
-        List<string> faults = Run(pin, static database => IntegrityCheck.Faults(database), CancellationToken.None);
+        List<string> faults = Run(
+            pin,
+            static database => IntegrityCheck.Faults(database).Faults,
+            CancellationToken.None
+        );
         if (faults.Find(static fault => !IndexRepair.IsOfIndex(fault)) is { } damage)
         {
             Report(damage, pin.Generation);

@@ -209,6 +209,7 @@ internal static class RuleSets
         HasUniqueDatabaseIds = true,
         CopiesDatabases = true,
         FiltersExtensions = true,
+        ChecksPastIgnoredFaults = true,
     };
 
     /// <summary>All rule sets in this build, oldest first.</summary>

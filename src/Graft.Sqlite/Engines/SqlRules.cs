@@ -438,6 +438,12 @@ internal sealed record SqlRules
     /// </summary>
     public bool FiltersExtensions { get; init; }
 
+    /// <summary>
+    /// An integrity check continues if the 100 faults after which SQLite stops are all ignored. Where it can't, all
+    /// indexes are rebuilt. Earlier sets treat such a database as intact.
+    /// </summary>
+    public bool ChecksPastIgnoredFaults { get; init; }
+
     /// <summary>The default database has the setting <see cref="DefaultMaxSize"/>.</summary>
     public bool HasDefaultMaxSize { get; init; }
 

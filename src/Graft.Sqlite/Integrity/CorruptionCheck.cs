@@ -40,7 +40,7 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
     internal void Forget() => (_corruption, _isSuspect, _repair, _verifiedAt) = (null, false, null, null);
 
     /// <summary>
-    /// Whether the last check found indexes that are inconsistent with their tables, and no other problem.
+    /// Whether the last check found no corruption, but indexes that are or may be inconsistent with their tables.
     /// </summary>
     internal bool HasBadIndexes { get; private set; }
 
@@ -61,15 +61,17 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
     /// A corruption error alone doesn't justify discarding the file, because a bug in SQLite would look the same and
     /// occur on every node. Neither does an index that is inconsistent with its table, which all nodes may have loaded.
     /// </remarks>
+    /// <param name="rules">The active rule set, if an entry's result depends on the check.</param>
     /// <returns>A description of the corruption; null if none was found.</returns>
-    internal string? Check()
+    internal string? Check(SqlRules? rules = null)
     {
         string? found;
+        string? whyIncomplete = null;
         string[] repair = [];
         IsInconclusive = false;
         try
         {
-            List<string> faults = ReadFaults();
+            (List<string> faults, whyIncomplete) = ReadFaults(rules);
             found = faults.Find(static fault => !IndexRepair.IsOfIndex(fault));
             repair = [.. IndexRepair.StatementsFor(faults)];
         }
@@ -81,8 +83,8 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
         }
 
         _corruption = found?.ReplaceLineEndings(" ");
-        HasBadIndexes = found is null && repair.Length > 0;
-        Volatile.Write(ref _repair, HasBadIndexes ? repair : null);
+        HasBadIndexes = found is null && (repair.Length > 0 || whyIncomplete is not null);
+        Volatile.Write(ref _repair, found is null && repair.Length > 0 ? repair : null);
         _verifiedAt = found is null && !IsInconclusive ? time.GetTimestamp() : null;
         return _corruption;
     }
@@ -106,21 +108,21 @@ internal sealed class CorruptionCheck(Func<SqliteConnection> open, TimeProvider 
     }
 
     // Retries once, so that a transient I/O error is not mistaken for a property of the file.
-    private List<string> ReadFaults()
+    private CheckResult ReadFaults(SqlRules? rules)
     {
         try
         {
-            return ReadFaultsOnce();
+            return ReadFaultsOnce(rules);
         }
         catch (SqliteException failed) when (ErrorClass.IsNodeLocal(failed.Code))
         {
-            return ReadFaultsOnce();
+            return ReadFaultsOnce(rules);
         }
     }
 
-    private List<string> ReadFaultsOnce()
+    private CheckResult ReadFaultsOnce(SqlRules? rules)
     {
         using SqliteConnection connection = open();
-        return IntegrityCheck.Faults(connection);
+        return IntegrityCheck.Faults(connection, rules: rules);
     }
 }

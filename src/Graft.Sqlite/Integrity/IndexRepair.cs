@@ -100,8 +100,9 @@ internal static class IndexRepair
             return lacking;
         }
 
-        List<string> faults = IntegrityCheck.Faults(loaded, imported: rules);
-        if (faults.Count == 0)
+        // After an incomplete check, any index may be inconsistent, so all are rebuilt.
+        (List<string> faults, string? whyIncomplete) = IntegrityCheck.Faults(loaded, imported: rules);
+        if (faults.Count == 0 && (whyIncomplete is null || !builds))
         {
             return null;
         }
@@ -128,7 +129,7 @@ internal static class IndexRepair
         RebuildFullTextIndexes(loaded, faults);
         return Rebuild(loaded, rules, errors)
             ?? (
-                IntegrityCheck.Verdict(loaded, "integrity_check", imported: rules) is { } left
+                IntegrityCheck.Verdict(loaded, "integrity_check", imported: rules).Fault is { } left
                     ? errors.CorruptDatabase(left)
                     : null
             );
@@ -139,7 +140,11 @@ internal static class IndexRepair
     {
         var names = new SortedSet<string>(StringComparer.Ordinal);
         List<DumpedTable> tables = DumpedTable.ReadAll(loaded);
-        for (int known = -1; known < names.Count && faults.Count > 0; faults = IntegrityCheck.Faults(loaded, rules))
+        for (
+            int known = -1;
+            known < names.Count && faults.Count > 0;
+            faults = IntegrityCheck.Faults(loaded, rules).Faults
+        )
         {
             known = names.Count;
             names.UnionWith(faults.Where(IsOfIndex).Select(NameIn));

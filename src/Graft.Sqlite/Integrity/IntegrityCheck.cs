@@ -5,6 +5,10 @@ namespace Graft.Sqlite;
 /// <summary>Runs integrity checks on a database.</summary>
 internal static class IntegrityCheck
 {
+    // SQLite stops after this many faults, including those that are ignored here. The pragma's argument is either
+    // another limit or a table, never both (https://sqlite.org/pragma.html#pragma_integrity_check).
+    private const int DefaultLimit = 100;
+
     // The indexes (i) with a NOCASE or RTRIM key, and their tables (m). Every index of a WITHOUT ROWID table includes
     // the primary key's columns (https://sqlite.org/pragma.html#pragma_index_xinfo).
     private const string CollatedIndexes =
@@ -12,7 +16,7 @@ internal static class IntegrityCheck
         + "temp.pragma_index_xinfo(i.name, 'main') AS x "
         + "WHERE m.type='table' AND m.rootpage>0 AND lower(x.coll) IN ('nocase', 'rtrim')";
 
-    /// <summary>Returns the first problem found; null if there is none.</summary>
+    /// <summary>Finds the first problem.</summary>
     /// <remarks>
     /// Constraint violations do not count as corruption, because before SQLite 3.37 <c>ADD COLUMN</c> could introduce
     /// them. <c>CHECK</c> constraints are not evaluated at all, because they may be random and nodes would then
@@ -26,12 +30,17 @@ internal static class IntegrityCheck
     /// For an imported database, the rule set: a mismatched full-text index then also counts if it stores its own
     /// content, and all pages are checked (<see cref="PageCheck"/>).
     /// </param>
+    /// <param name="rules">
+    /// The rule set, if the result is replicated (<see cref="SqlRules.ChecksPastIgnoredFaults"/>). Defaults to
+    /// <paramref name="imported"/>.
+    /// </param>
     /// <exception cref="SqliteException">The check could not be run.</exception>
-    internal static string? Verdict(
+    internal static CheckResult Verdict(
         SqliteConnection connection,
         string check = "quick_check",
-        SqlRules? imported = null
-    ) => FaultsOf(connection, check, imported, maxFaults: 1).FirstOrDefault();
+        SqlRules? imported = null,
+        SqlRules? rules = null
+    ) => FaultsOf(connection, check, imported, rules ?? imported, maxFaults: 1);
 
     /// <summary>
     /// Returns the first problem that SQL rule sets 1 and 2 find in a loaded database. This behavior must not change.
@@ -44,13 +53,23 @@ internal static class IntegrityCheck
     /// The check could not be run, or a column's expression failed for a row.
     /// </exception>
     internal static string? EarlierVerdict(SqliteConnection connection, bool opensAll) =>
-        FaultsOfTables(connection, "quick_check", imported: null, opensAll, computesAll: true, maxFaults: 1)
-            .FirstOrDefault();
+        FaultsOfTables(
+            connection,
+            "quick_check",
+            imported: null,
+            opensAll,
+            computesAll: true,
+            continues: false,
+            maxFaults: 1
+        ).Fault;
 
-    /// <summary>Returns as many problems as SQLite reports in one run, including those in indexes.</summary>
+    /// <summary>Finds as many problems as SQLite reports in one run, including those in indexes.</summary>
     /// <inheritdoc cref="Verdict" path="/exception"/>
-    internal static List<string> Faults(SqliteConnection connection, SqlRules? imported = null) =>
-        FaultsOf(connection, "integrity_check", imported, maxFaults: int.MaxValue);
+    internal static CheckResult Faults(
+        SqliteConnection connection,
+        SqlRules? imported = null,
+        SqlRules? rules = null
+    ) => FaultsOf(connection, "integrity_check", imported, rules ?? imported, maxFaults: int.MaxValue);
 
     /// <summary>
     /// Whether all indexes with a <c>NOCASE</c> or <c>RTRIM</c> key are sorted as this connection would sort them.
@@ -65,7 +84,7 @@ internal static class IntegrityCheck
         {
             return TableShape
                 .Column(connection, $"SELECT DISTINCT m.name {CollatedIndexes}")
-                .All(table => Read(connection, $"integrity_check({TableShape.Quoted(table)})", null, 1).Count == 0);
+                .All(table => Read(connection, $"integrity_check({TableShape.Quoted(table)})", null, 1) is ([], false));
         }
         catch (SqliteException failed) when (ResultCode.Primary(failed.Code) == ResultCode.Error)
         {
@@ -78,24 +97,24 @@ internal static class IntegrityCheck
     }
 
     /// <summary>
-    /// Returns the first problem that doesn't concern an index or primary key with a <c>NOCASE</c> or <c>RTRIM</c> key.
+    /// Finds the first problem that doesn't concern an index or primary key with a <c>NOCASE</c> or <c>RTRIM</c> key.
     /// </summary>
     /// <inheritdoc cref="Verdict" path="/exception"/>
-    internal static string? VerdictExceptCollated(SqliteConnection connection)
+    internal static CheckResult VerdictExceptCollated(SqliteConnection connection)
     {
         // The primary key of a WITHOUT ROWID table has no row in the schema, and is reported by the table's name.
         const string Names = "SELECT CASE WHEN i.name IN (SELECT name FROM sqlite_master) THEN i.name ELSE m.name END ";
         var collated = TableShape.Column(connection, Names + CollatedIndexes).ToHashSet(StringComparer.Ordinal);
         return FaultsOfTables(
-                connection,
-                "integrity_check",
-                imported: null,
-                opensAll: false,
-                computesAll: false,
-                maxFaults: 1,
-                fault => IndexRepair.IsOfIndex(fault) && collated.Contains(IndexRepair.NameIn(fault))
-            )
-            .FirstOrDefault();
+            connection,
+            "integrity_check",
+            imported: null,
+            opensAll: false,
+            computesAll: false,
+            continues: true,
+            maxFaults: 1,
+            fault => IndexRepair.IsOfIndex(fault) && collated.Contains(IndexRepair.NameIn(fault))
+        );
     }
 
     /// <summary>Whether a line of output concerns a full-text index.</summary>
@@ -112,30 +131,39 @@ internal static class IntegrityCheck
         $"{fault}:".Contains($" table main.{RawText.Readable(table.Name)}:", StringComparison.Ordinal)
         || fault.EndsWith($" table \"{RawText.Readable(table.Name)}\"", StringComparison.Ordinal);
 
-    private static List<string> FaultsOf(SqliteConnection connection, string check, SqlRules? imported, int maxFaults)
+    private static CheckResult FaultsOf(
+        SqliteConnection connection,
+        string check,
+        SqlRules? imported,
+        SqlRules? rules,
+        int maxFaults
+    )
     {
-        List<string> faults = FaultsOfTables(
+        CheckResult result = FaultsOfTables(
             connection,
             check,
             imported,
             opensAll: false,
             computesAll: false,
+            continues: rules?.ChecksPastIgnoredFaults ?? true,
             maxFaults
         );
-        if (imported is not null && faults.Count < maxFaults && PageCheck.FindMissed(connection) is { } missed)
-        {
-            faults.Add(missed);
-        }
-
-        return faults;
+        return
+            imported is not null
+            && result.Faults.Count < maxFaults
+            && PageCheck.FindMissed(connection, imported) is { } missed
+            ? new([.. result.Faults, missed])
+            : result;
     }
 
-    private static List<string> FaultsOfTables(
+    // Unless the check continues, it treats SQLite's limit as the end of the database, as rule sets 1 to 6 do.
+    private static CheckResult FaultsOfTables(
         SqliteConnection connection,
         string check,
         SqlRules? imported,
         bool opensAll,
         bool computesAll,
+        bool continues,
         int maxFaults,
         Predicate<string>? ignores = null
     )
@@ -143,34 +171,48 @@ internal static class IntegrityCheck
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
         {
-            // By default, SQLite stops after 100 faults, which might all be ignored.
-            return Read(connection, ignores is null ? check : $"{check}({int.MaxValue})", imported, maxFaults, ignores);
+            // The first run keeps the limit, because SQLite joins all faults of the B-trees into a single line.
+            (List<string> faults, bool isAtLimit) = Read(connection, check, imported, maxFaults, ignores);
+            if (continues && isAtLimit && faults.Count == 0)
+            {
+                int count = Math.Min(maxFaults, DefaultLimit);
+                faults = Read(connection, $"{check}({int.MaxValue})", imported, count, ignores).Faults;
+            }
+
+            return new(faults);
         }
         catch (SqliteException exception) when (!opensAll && ResultCode.Primary(exception.Code) == ResultCode.Error)
         {
             // Since SQLite 3.44 the pragma opens all virtual tables, and an FTS4 index cannot be opened if the table
             // that defines the index's columns was dropped. So check the other tables one at a time. Skip names that
             // start with a digit, which could be parsed as the error limit.
-            return
-            [
-                .. TableShape
-                    .Column(
-                        connection,
-                        "SELECT name FROM sqlite_master WHERE type='table' AND rootpage>0 AND name NOT GLOB "
-                            + "'[0-9]*' UNION ALL SELECT 'sqlite_master'"
-                    )
-                    .SelectMany(table =>
-                        ReadTable(
-                            connection,
-                            $"{check}({TableShape.Quoted(table)})",
-                            imported,
-                            computesAll,
-                            maxFaults,
-                            ignores
-                        )
-                    )
-                    .Take(maxFaults),
-            ];
+            const string Tables =
+                "SELECT name FROM sqlite_master WHERE type='table' AND rootpage>0 AND name NOT GLOB '[0-9]*' "
+                + "UNION ALL SELECT 'sqlite_master'";
+            List<string> faults = [];
+            string? unfinished = null;
+            foreach (string table in TableShape.Column(connection, Tables).TakeWhile(_ => faults.Count < maxFaults))
+            {
+                (List<string> found, bool isAtLimit) = ReadTable(
+                    connection,
+                    $"{check}({TableShape.Quoted(table)})",
+                    imported,
+                    computesAll,
+                    maxFaults,
+                    ignores
+                );
+                faults.AddRange(found.Take(maxFaults - faults.Count));
+                unfinished ??= isAtLimit ? table : null;
+            }
+
+            return new(
+                faults,
+                continues && faults.Count == 0 && unfinished is not null
+                    ? $"SQLite's check of the table {unfinished} stops after {DefaultLimit} findings that needn't be "
+                        + "corruption, such as NULLs in a NOT NULL column, and its check of the whole database fails: "
+                        + exception.Message
+                    : null
+            );
         }
         finally
         {
@@ -180,7 +222,7 @@ internal static class IntegrityCheck
 
     // The check evaluates generated columns, and an expression such as json_type(a, 'no path') may fail for a row. That
     // is an error when the column is read, but not corruption.
-    private static List<string> ReadTable(
+    private static (List<string> Faults, bool IsAtLimit) ReadTable(
         SqliteConnection connection,
         string check,
         SqlRules? imported,
@@ -195,11 +237,11 @@ internal static class IntegrityCheck
         }
         catch (SqliteException failed) when (!computesAll && ResultCode.Primary(failed.Code) == ResultCode.Error)
         {
-            return [];
+            return ([], false);
         }
     }
 
-    private static List<string> Read(
+    private static (List<string> Faults, bool IsAtLimit) Read(
         SqliteConnection connection,
         string check,
         SqlRules? imported,
@@ -211,12 +253,14 @@ internal static class IntegrityCheck
         // The callers of the quick check may lack the collation that defines this order.
         bool isQuick = check.StartsWith("quick_check", StringComparison.Ordinal);
         var faults = new List<string>();
+        long lineCount = 0;
         var reads = ReadErrorWatch.Start();
         try
         {
             using SqliteStatement lines = connection.Prepare($"PRAGMA {check}");
             while (faults.Count < maxFaults && lines.StepOrThrow())
             {
+                lineCount++;
                 string line = Encoding.UTF8.GetString(lines.Bytes(0));
                 if (
                     line != "ok"
@@ -237,7 +281,7 @@ internal static class IntegrityCheck
 
         // A failed read is not evidence that the file is corrupt.
         reads.ThrowIfFailed();
-        return faults;
+        return (faults, lineCount >= DefaultLimit);
     }
 
     // Whether a line about a full-text index shows that the index differs from the content that it stores. An ordinary

@@ -12,14 +12,15 @@ internal static class PageCheck
 
     /// <summary>Returns a problem that SQLite's full check missed on this connection; null if there is none.</summary>
     /// <param name="connection">The database, with no open transaction. The file is not modified.</param>
+    /// <param name="rules">The active rule set.</param>
     /// <exception cref="SqliteException">The check could not be run.</exception>
-    internal static string? FindMissed(SqliteConnection connection) =>
+    internal static string? FindMissed(SqliteConnection connection, SqlRules rules) =>
         ChecksAllPages(connection)
             ? null
             // Check the free list alone first: a corrupt free list may make the transaction fail with a less specific
             // error.
-            : IntegrityCheck.Verdict(connection, $"{Check}(sqlite_master)")
-                ?? connection.WithSecond(second => FindWithoutViews(connection, second));
+            : IntegrityCheck.Verdict(connection, $"{Check}(sqlite_master)", rules: rules).Fault
+                ?? connection.WithSecond(second => FindWithoutViews(connection, second, rules));
 
     private static bool ChecksAllPages(SqliteConnection connection)
     {
@@ -44,7 +45,7 @@ internal static class PageCheck
         }
     }
 
-    private static string? FindWithoutViews(SqliteConnection first, SqliteConnection second)
+    private static string? FindWithoutViews(SqliteConnection first, SqliteConnection second, SqlRules rules)
     {
         try
         {
@@ -64,12 +65,12 @@ internal static class PageCheck
             using SqliteConnection copy = first.OpenTemporary();
             DatabaseCopy.Copy(first, copy, CancellationToken.None);
             copy.Execute("BEGIN");
-            return FindInTransaction(copy);
+            return FindInTransaction(copy, rules);
         }
 
         try
         {
-            return FindInTransaction(second);
+            return FindInTransaction(second, rules);
         }
         finally
         {
@@ -81,13 +82,15 @@ internal static class PageCheck
         }
     }
 
-    private static string? FindInTransaction(SqliteConnection connection)
+    private static string? FindInTransaction(SqliteConnection connection, SqlRules rules)
     {
         // This deletes triggers too, because some are on views.
         connection.Execute(
             "PRAGMA writable_schema=ON; DELETE FROM sqlite_master WHERE ifnull(rootpage, 0)=0; "
                 + "PRAGMA writable_schema=RESET"
         );
-        return IntegrityCheck.Verdict(connection, Check);
+
+        // SQLite checks the pages before any row, so an incomplete check has covered them.
+        return IntegrityCheck.Verdict(connection, Check, rules: rules).Fault;
     }
 }

@@ -16,7 +16,7 @@ internal static class StoredDataCheck
     {
         List<(long Row, byte[]? Sql)> edits = FindEdits(connection);
         return edits.Count == 0
-            ? IntegrityCheck.Verdict(connection)
+            ? IntegrityCheck.Verdict(connection).Fault
             : connection.WithSecond(second => CheckEdited(second, edits));
     }
 
@@ -91,6 +91,6 @@ internal static class StoredDataCheck
         }
 
         connection.Execute("PRAGMA writable_schema=RESET");
-        return IntegrityCheck.Verdict(connection);
+        return IntegrityCheck.Verdict(connection).Fault;
     }
 }

@@ -159,8 +159,12 @@ public sealed class DatabaseFile : IDisposable
     /// <summary>
     /// Runs a full integrity check, including indexes. Returns the first problem found, or null if there is none.
     /// </summary>
-    /// <exception cref="DatabaseFileException">The file could not be read completely.</exception>
-    public string? FindFault() => Wrap(() => IntegrityCheck.Verdict(_connection, "integrity_check", RuleSets.Newest));
+    /// <exception cref="DatabaseFileException">The file could not be read or checked completely.</exception>
+    public string? FindFault()
+    {
+        CheckResult result = Check(lacksCollation: false, out _);
+        return result.WhyIncomplete is { } reason ? throw new DatabaseFileException(reason) : result.Fault;
+    }
 
     /// <summary>Runs the full check, and separates the faults that a missing collation may cause.</summary>
     /// <param name="lacksCollation">
@@ -168,17 +172,20 @@ public sealed class DatabaseFile : IDisposable
     /// <c>BINARY</c>, or be used in an index's expression or <c>WHERE</c> clause. If that is unknown (null), only
     /// indexes with a <c>NOCASE</c> or <c>RTRIM</c> key may be inconsistent.
     /// </param>
-    /// <param name="undecided">The first fault, if a missing collation could explain a fault of its kind.</param>
-    internal string? FindFault(bool? lacksCollation, out string? undecided)
+    /// <param name="undecided">The first fault, if it concerns an index and a collation may be missing.</param>
+    internal CheckResult Check(bool? lacksCollation, out string? undecided)
     {
-        string? fault = FindFault();
-        undecided = fault is not null && lacksCollation != false && IndexRepair.IsOfIndex(fault) ? fault : null;
-        return undecided is null
-            ? fault
-            : Wrap(() =>
-                IntegrityCheck.Verdict(_connection, "quick_check", RuleSets.Newest)
-                ?? (lacksCollation is null ? IntegrityCheck.VerdictExceptCollated(_connection) : null)
-            );
+        CheckResult full = Wrap(() => IntegrityCheck.Verdict(_connection, "integrity_check", RuleSets.Newest));
+        undecided = full.Fault is { } fault && lacksCollation != false && IndexRepair.IsOfIndex(fault) ? fault : null;
+        if (undecided is null)
+        {
+            return full;
+        }
+
+        CheckResult quick = Wrap(() => IntegrityCheck.Verdict(_connection, "quick_check", RuleSets.Newest));
+        return quick.Fault is null && lacksCollation is null
+            ? Wrap(() => IntegrityCheck.VerdictExceptCollated(_connection))
+            : quick;
     }
 
     /// <inheritdoc cref="IntegrityCheck.HasOwnOrder" path="/summary"/>

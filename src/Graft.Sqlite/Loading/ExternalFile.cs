@@ -75,7 +75,9 @@ internal static class ExternalFile
             connection.Execute("PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; SELECT count(*) FROM sqlite_master");
 
             // A full check compares indexes with their tables, which needs the program's collations and functions.
-            return IntegrityCheck.Verdict(connection, "quick_check");
+            CheckResult result = IntegrityCheck.Verdict(connection, "quick_check");
+            whyUnchecked = result.WhyIncomplete;
+            return result.Fault;
         }
         catch (SqliteException failed) when (CorruptionCheck.IsCorruption(failed))
         {

@@ -120,7 +120,7 @@ public sealed class PageVfsTests
         });
 
         Assert.Equal("ok", verdict);
-        Assert.Null(PageCheck.FindMissed(reader));
+        Assert.Null(PageCheck.FindMissed(reader, RuleSets.Newest));
         Assert.Equal("1", reader.Scalar("SELECT * FROM v"));
     }
 

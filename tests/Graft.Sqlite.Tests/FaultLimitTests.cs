@@ -1,0 +1,130 @@
+using Graft.Tests.Support;
+
+namespace Graft.Sqlite.Tests;
+
+/// <summary>SQLite's check stops after 100 faults. Faults that Graft ignores must not hide a damaged index.</summary>
+public sealed class FaultLimitTests : IDisposable
+{
+    private const string Damage = "row 1000 missing from index numbers";
+
+    // SQLite can't open this table, so the other tables are checked one at a time.
+    private const string Unopenable =
+        "CREATE TABLE gone(a); CREATE VIRTUAL TABLE last USING fts4(content=gone); DROP TABLE gone;";
+
+    private readonly string _path = $"{TestDatabase.NewRoot()}.db";
+
+    public void Dispose() => File.Delete(_path);
+
+    [Theory]
+    [InlineData(99, "")]
+    [InlineData(99, Unopenable)]
+    [InlineData(100, "")]
+    [InlineData(999, "")]
+    public void A_damaged_index_is_found_after_ignored_faults(int nulls, string other)
+    {
+        Make(nulls, other);
+
+        using DatabaseFile file = DatabaseFile.Open(_path);
+
+        Assert.Equal(Damage, file.FindFault());
+    }
+
+    [Fact]
+    public void An_intact_database_with_many_ignored_faults_passes()
+    {
+        Make(999, isDamaged: false);
+
+        using DatabaseFile file = DatabaseFile.Open(_path);
+
+        Assert.Null(file.FindFault());
+    }
+
+    [Fact]
+    public void A_table_whose_check_stops_at_the_limit_is_not_reported_as_intact()
+    {
+        Make(100, Unopenable);
+
+        using DatabaseFile file = DatabaseFile.Open(_path);
+        DatabaseFileException failed = Assert.Throws<DatabaseFileException>(file.FindFault);
+
+        Assert.Contains("the table t stops after 100", failed.Message, StringComparison.Ordinal);
+        Assert.Null(ExternalFile.FindFault(_path, null, out string? whyUnchecked));
+        Assert.Equal(failed.Message, whyUnchecked);
+    }
+
+    [Fact]
+    public void Faults_of_a_collated_index_leave_the_check_of_their_table_incomplete()
+    {
+        Make(0, $"{Unopenable} CREATE INDEX texts ON t(k);");
+
+        using DatabaseFile file = DatabaseFile.Open(_path);
+        CheckResult result = file.Check(lacksCollation: null, out _);
+
+        Assert.Null(result.Fault);
+        Assert.NotNull(result.WhyIncomplete);
+    }
+
+    [Fact]
+    public void The_order_of_an_index_is_unknown_if_its_check_stops_at_the_limit()
+    {
+        Make(100, "CREATE INDEX texts ON t(k) WHERE id > 500;", isDamaged: false);
+
+        using DatabaseFile file = DatabaseFile.Open(_path);
+
+        Assert.False(file.HasOwnOrder());
+    }
+
+    [Theory]
+    [InlineData(false, "")]
+    [InlineData(false, Unopenable)]
+    [InlineData(true, "")]
+    [InlineData(true, Unopenable)]
+    public void Only_from_rule_set_7_is_an_index_rebuilt_whose_damage_follows_the_limit(bool isNew, string other)
+    {
+        Make(100, other);
+        SqlRules rules = isNew ? RuleSets.Seventh : RuleSets.Sixth;
+        var check = new CorruptionCheck(Open, new VirtualTime());
+        using SqliteConnection loaded = Open();
+
+        string? corruption = check.Check(rules);
+        string? refusal = LoadedDatabase.Refuse(loaded, rules, SqlErrors.For(rules), builds: true, out _);
+
+        Assert.Null(corruption ?? refusal);
+        Assert.Equal(isNew, check.HasBadIndexes);
+        Assert.Equal(isNew ? "1000" : null, loaded.Scalar("SELECT id FROM t INDEXED BY numbers WHERE b = 0"));
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(Unopenable)]
+    public void Only_rule_set_7_rejects_a_load_whose_invalid_value_follows_the_limit(string other)
+    {
+        Make(100, $"{other} UPDATE t SET c = 5 WHERE id = 1000;", isDamaged: false);
+        using SqliteConnection loaded = Open();
+
+        string? refusal = LoadedDatabase.Refuse(loaded, RuleSets.Seventh);
+
+        Assert.Contains("NUMERIC value in t.c", refusal, StringComparison.Ordinal);
+        Assert.All(RuleSets.All.Take(6).Skip(1), rules => Assert.Null(LoadedDatabase.Refuse(loaded, rules)));
+    }
+
+    private SqliteConnection Open() =>
+        SqliteConnection.Open(SqliteLibrary.Load(null), _path, OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);
+
+    // The first rows violate NOT NULL, and the last row is missing from an index.
+    private void Make(int nulls, string other = "", bool isDamaged = true) =>
+        DatabaseFile.Make(
+            _path,
+            $"""
+            CREATE TABLE t(id INTEGER PRIMARY KEY, n DEFAULT 1, k TEXT COLLATE BINARY, a INTEGER, b INTEGER, c BLOB);
+            CREATE INDEX numbers ON t(a);
+            WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < 1000)
+            INSERT INTO t SELECT i, iif(i > {nulls}, 1, NULL), iif(i % 2, 'a', 'B') || i, i, i % 1000, NULL FROM s;
+            {other}
+            PRAGMA writable_schema=ON;
+            UPDATE sqlite_master SET sql=replace(replace(replace(sql, 'DEFAULT 1', 'NOT NULL'), 'BINARY', 'NOCASE'),
+                'c BLOB', 'c TEXT') WHERE name='t';
+            UPDATE sqlite_master SET sql=replace(sql, 't(a)', 't(b)') WHERE {(isDamaged ? 1 : 0)};
+            """
+        );
+}
