@@ -91,7 +91,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
                 ? values.First()
                 : null;
             LocalDatabase database = application is null
-                ? Check(partial, run.SqliteLibrary, headers, extensions)
+                ? await CheckAsync(run, http.Node, partial, headers, extensions, cancellation)
                 : LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt);
             EncryptedFile? encrypted = await output.PlaceAsync(partial, BackupContent.File, cancellation);
             NodeAddress node = http.Node;
@@ -121,18 +121,6 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         {
             SqliteFiles.Delete(partial);
         }
-    }
-
-    /// <summary>Verifies a download. A node of release 0.5.0 doesn't report replaced collations in a header.</summary>
-    /// <exception cref="FailureException">The file is corrupt or is not a database.</exception>
-    internal static LocalDatabase Check(string path, string? library, HttpHeaders headers, ExtensionSet? extensions)
-    {
-        bool? lacksCollation =
-            extensions is not null ? extensions.LacksCollation
-            : !headers.TryGetValues("X-Graft-Replaced-Collation", out IEnumerable<string>? values) ? false
-            : values.Contains("true", StringComparer.Ordinal) ? true
-            : null;
-        return LocalDatabase.Check(path, library, false, extensions, lacksCollation);
     }
 
     /// <exception cref="FailureException">
@@ -213,6 +201,45 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             cancellation
         );
         return read.Applied.Value;
+    }
+
+    private static async Task<LocalDatabase> CheckAsync(
+        Invocation run,
+        NodeAddress node,
+        string path,
+        HttpHeaders headers,
+        ExtensionSet? extensions,
+        CancellationToken cancellation
+    )
+    {
+        if (extensions is not null)
+        {
+            return Check(extensions.LacksCollation);
+        }
+
+        if (headers.TryGetValues("X-Graft-Replaced-Collation", out IEnumerable<string>? values))
+        {
+            return Check(values.Contains("true", StringComparer.Ordinal) ? true : null);
+        }
+
+        try
+        {
+            return Check(lacksCollation: false);
+        }
+        catch (FailureException)
+        {
+            // Release 0.5.0 never sends the header, but its health report lists the enabled extensions.
+            bool? replaces = await ClusterExtensions.ReplacesCollationAsync(run, node, cancellation);
+            if (replaces == false)
+            {
+                throw;
+            }
+
+            return Check(replaces);
+        }
+
+        LocalDatabase Check(bool? lacksCollation) =>
+            LocalDatabase.Check(path, run.SqliteLibrary, false, extensions, lacksCollation);
     }
 
     private static string AddressOf(bool isStale, bool allowsRestoring, string? name, BackupConfirmation confirmation)

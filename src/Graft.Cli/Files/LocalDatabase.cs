@@ -9,6 +9,10 @@ namespace Graft.Cli;
 /// <param name="Tables">The tables in the database.</param>
 internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<DatabaseTable> Tables)
 {
+    private const string UnknownCollationAdvice =
+        "to find out, run PRAGMA integrity_check with the database's extensions loaded; nodes report replaced "
+        + "collations once all of them are upgraded from release 0.5.0";
+
     /// <summary>Descriptions of foreign key violations. Only checked if the database is to be loaded.</summary>
     internal IReadOnlyList<string> BrokenKeys { get; init; } = [];
 
@@ -64,7 +68,7 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// Whether the file will replace a cluster's data. If so, the nodes' checks of the content run here too, under the
     /// newest SQL rule set, and fail with the same messages.
     /// </param>
-    /// <param name="extensions">The extensions to check the file with.</param>
+    /// <param name="extensions">The extensions to check the file with; null if the command uses none.</param>
     /// <param name="lacksCollation">
     /// Whether a missing extension replaces a collation; null if that is unknown. Doesn't apply to a load.
     /// </param>
@@ -79,8 +83,7 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
         try
         {
             using DatabaseFile file = DatabaseFile.Open(path, library);
-            extensions ??= ExtensionSet.None;
-            file.Use(extensions);
+            file.Use(extensions ?? ExtensionSet.None);
             string? undecided = null;
             CheckResult? result = isToBeLoaded ? null : file.Check(lacksCollation, out undecided);
             if (result?.Fault is { } fault)
@@ -92,6 +95,7 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
                     );
             }
 
+            extensions ??= ExtensionSet.None;
             List<SchemaNeed> needs = isToBeLoaded ? file.FindNeeds() : [];
             string? refusal = isToBeLoaded ? file.FindRefusal() : null;
             if (
@@ -111,7 +115,15 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
                 Needs = needs,
                 Refusal = refusal,
                 IsOrderUnchecked = result?.WhyIncomplete is not null || (lacksCollation ?? undecided is not null),
-                WhyUnverified = result?.WhyIncomplete is { } reason ? [reason, "fix that error, and repeat the command"] : [],
+                WhyUnverified =
+                    result?.WhyIncomplete is { } reason ? [reason, "fix that error, and repeat the command"]
+                    : lacksCollation is null && undecided is not null
+                        ?
+                        [
+                            $"a NOCASE or RTRIM index is either damaged or sorted by an extension: {undecided}",
+                            UnknownCollationAdvice,
+                        ]
+                    : [],
                 UndecidedFault = undecided,
             };
         }
@@ -122,13 +134,19 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     }
 
     /// <summary>Returns the error for a fault that a missing extension's collation may have caused.</summary>
-    internal static FailureException Undecided(string subject, string fault, ExtensionSet extensions) =>
+    /// <remarks>The error names <c>--extension</c> only if the check has used the extensions of that flag.</remarks>
+    internal static FailureException Undecided(string subject, string fault, ExtensionSet? extensions) =>
         new(
-            new Failure(FailureCode.Refused, $"{subject} is corrupt, or checking it needs --extension")
-            {
-                Facts = [fault],
-                Hints = extensions.Missing.Count > 0 ? [$"add {ExtensionList.FlagsOf(extensions.Missing)}"] : [],
-            }
+            extensions is null
+                ? new Failure(FailureCode.Refused, $"{subject} is corrupt, or an extension replaces a collation")
+                {
+                    Facts = [fault, UnknownCollationAdvice],
+                }
+                : new Failure(FailureCode.Refused, $"{subject} is corrupt, or checking it needs --extension")
+                {
+                    Facts = [fault],
+                    Hints = extensions.Missing.Count > 0 ? [$"add {ExtensionList.FlagsOf(extensions.Missing)}"] : [],
+                }
         );
 
     /// <summary>Copies the last committed state of an application's database, and checks the copy.</summary>

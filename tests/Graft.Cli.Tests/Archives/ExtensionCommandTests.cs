@@ -8,6 +8,9 @@ namespace Graft.Cli.Tests;
 [Trait("Needs", "spatialite")]
 public sealed class ExtensionCommandTests : IDisposable
 {
+    // Renames the header, which a node of release 0.5.0 doesn't send.
+    private static readonly (string, string) NoHeader = ("X-Graft-Replaced-", "Something");
+
     private readonly ScratchDirectory _scratch = new();
     private SqliteExtension[] _extensions = [];
 
@@ -128,13 +131,97 @@ public sealed class ExtensionCommandTests : IDisposable
     public async Task A_download_without_the_collation_header_is_checked_with_the_commands_extensions()
     {
         await using ArchivedServer server = await StartOrderedAsync();
+        await using var proxy = new RewritingProxy(server.Server.Address, NoHeader);
         string path = _scratch.PathOf("saved.db");
         await RunAsync(server, 0, "backup", path);
-        ExtensionSet local = ExtensionCheck.Load(_extensions, SqliteLibrary.Load(null)).WithAll();
-        using var response = new HttpResponseMessage();
+        string[] restore = ["restore", path, "--yes", "--safety-copy", _scratch.PathOf("safety.db")];
 
-        Assert.Throws<FailureException>(() => Backup.Check(path, null, response.Headers, null));
-        Assert.False(Backup.Check(path, null, response.Headers, local).IsOrderUnchecked);
+        TestTerminal restored = await new TestTerminal().ExpectAsync(
+            0,
+            [.. restore, "-c", proxy.Address, .. NativeExtensions.FlagsOf(_extensions)]
+        );
+
+        Assert.DoesNotContain("index order", restored.Out + restored.Talk, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_backup_with_unknown_collations_is_saved_but_neither_verified_nor_corrupt(
+        bool hasHeader,
+        bool isAll
+    )
+    {
+        await using ArchivedServer server = await StartOrderedAsync(isOld: true);
+        await server.RestartWithoutExtensionsAsync();
+        await using var proxy = new RewritingProxy(server.Server.Address, hasHeader ? [] : [NoHeader]);
+        string path = _scratch.PathOf("saved");
+        string[] backup = ["backup", path, "-c", proxy.Address, .. isAll ? (string[])["--all"] : []];
+
+        TestTerminal saved = await new TestTerminal().ExpectAsync((int)FailureCode.Incomplete, backup);
+        TestTerminal dumped = await new TestTerminal().ExpectAsync(0, "dump", "-c", proxy.Address);
+
+        Assert.True(Path.Exists(path));
+        Assert.Contains("was saved, but can't be verified", saved.Talk, StringComparison.Ordinal);
+        Assert.All([saved, dumped], static each =>
+        {
+            Assert.Contains("run PRAGMA integrity_check", each.Talk, StringComparison.Ordinal);
+            Assert.DoesNotMatch("corrupt|--extension|verified,", each.Out + each.Talk);
+        });
+    }
+
+    [Theory]
+    [InlineData(true, "none")]
+    [InlineData(false, "vec@0.1.9")]
+    public async Task A_damaged_NOCASE_index_is_corrupt_if_the_node_reports_no_replaced_collation(
+        bool isOld,
+        string enabled
+    )
+    {
+        _extensions = NativeExtensions.Create(_scratch.CreateDirectory("extensions"));
+        await using ArchivedServer server = await StartEffectsAsync(isOld);
+        await RunAsync(server, 0, "configuration", "set", $"extensions={enabled}");
+        await server.WriteAsync("CREATE TABLE t(k COLLATE BINARY UNIQUE); INSERT INTO t VALUES ('a'), ('B'), ('c')");
+        await using var proxy = new RewritingProxy(server.Server.Address, ("t(k COLLATE ", "NOCASE"));
+        string path = _scratch.PathOf("saved.db");
+
+        TestTerminal refused = await new TestTerminal().ExpectAsync(
+            (int)FailureCode.Refused,
+            "backup",
+            path,
+            "-c",
+            proxy.Address
+        );
+
+        Assert.Contains("is corrupt", refused.Talk, StringComparison.Ordinal);
+        Assert.DoesNotContain("collation", refused.Talk, StringComparison.Ordinal);
+        Assert.False(Path.Exists(path));
+    }
+
+    [Fact]
+    public async Task A_check_that_stops_at_SQLites_limit_verifies_neither_a_backup_nor_an_archive()
+    {
+        await using ArchivedServer server = await StartEffectsAsync();
+        string path = _scratch.PathOf("nulls.db");
+        DatabaseFile.Make(
+            path,
+            "CREATE TABLE gone(a); CREATE VIRTUAL TABLE last USING fts4(content=gone); DROP TABLE gone; "
+                + "CREATE TABLE t(n); WITH s(i) AS (SELECT 1 UNION SELECT i + 1 FROM s LIMIT 100) INSERT INTO t SELECT "
+                + "NULL FROM s; PRAGMA writable_schema=ON; UPDATE sqlite_master "
+                + "SET sql=replace(sql, 't(n', 't(n NOT NULL')"
+        );
+        await RunAsync(server, 0, "restore", path, "--yes");
+        await server.SealAsync();
+
+        TestTerminal[] checks =
+        [
+            await RunAsync(server, FailureCode.Incomplete, "backup", _scratch.PathOf("saved.db")),
+            await new TestTerminal().ExpectAsync((int)FailureCode.Refused, "archive", "verify", server.Archive),
+        ];
+
+        Assert.All(checks, static each => Assert.Contains("stops after 100", each.Talk, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -171,8 +258,11 @@ public sealed class ExtensionCommandTests : IDisposable
             await new TestTerminal().ExpectAsync((int)code, restore),
         ];
 
-        string expected = isOld ? "is corrupt, or checking it needs --extension" : "index order not checked";
-        Assert.All(copies, each => Assert.Contains(expected, each.Out + each.Talk, StringComparison.Ordinal));
+        string[] expected = isOld
+            ? ["is corrupt, or an extension replaces a collation", "is corrupt, or checking it needs --extension"]
+            : ["index order not checked", "index order not checked"];
+        Assert.All(copies, (each, i) => Assert.Contains(expected[i], each.Out + each.Talk, StringComparison.Ordinal));
+        Assert.DoesNotContain("--extension", copies[0].Talk, StringComparison.Ordinal);
     }
 
     [Theory]
