@@ -11,6 +11,10 @@ public sealed class FaultLimitTests : IDisposable
     private const string Unopenable =
         "CREATE TABLE gone(a); CREATE VIRTUAL TABLE last USING fts4(content=gone); DROP TABLE gone;";
 
+    private const string SwapColumns =
+        "INSERT INTO \"1st\" VALUES (1, 2); PRAGMA writable_schema=ON; "
+        + "UPDATE sqlite_master SET sql=replace(sql, '(a)', '(b)') WHERE name='first';";
+
     private readonly string _path = $"{TestDatabase.NewRoot()}.db";
 
     public void Dispose() => File.Delete(_path);
@@ -50,6 +54,16 @@ public sealed class FaultLimitTests : IDisposable
         Assert.Contains("the table t stops after 100", failed.Message, StringComparison.Ordinal);
         Assert.Null(ExternalFile.FindFault(_path, null, out string? whyUnchecked));
         Assert.Equal(failed.Message, whyUnchecked);
+    }
+
+    [Fact]
+    public void A_table_whose_name_starts_with_a_digit_is_checked_on_its_own_too()
+    {
+        Make(0, $"{Unopenable} CREATE TABLE \"1st\"(a, b); CREATE INDEX first ON \"1st\"(a); {SwapColumns}", false);
+
+        using DatabaseFile file = DatabaseFile.Open(_path);
+
+        Assert.Equal("row 1 missing from index first", file.FindFault());
     }
 
     [Fact]

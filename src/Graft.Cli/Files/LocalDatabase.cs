@@ -34,6 +34,9 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     /// <summary>Whether the order of indexes is unverified, usually for lack of an extension's collation.</summary>
     internal bool IsOrderUnchecked { get; private init; }
 
+    /// <inheritdoc cref="CheckResult.Skipped"/>
+    internal IReadOnlyList<(string Table, string Error)> Skipped { get; private init; } = [];
+
     /// <summary>A fault in an index that is either corruption or the result of a missing collation.</summary>
     internal string? UndecidedFault { get; private init; }
 
@@ -46,15 +49,21 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
     internal string Summary =>
         Description
         ?? $"{Words.Count(Tables.Count, "table")}, {Words.Count(Rows, "row")}, {Words.Bytes(Bytes)}"
-            + (IsOrderUnchecked ? " (index order not checked)" : "");
+            + (IsOrderUnchecked ? " (index order not checked)" : "")
+            + (Skipped.Count > 0 ? $" ({Words.Count(Skipped.Count, "table")} not checked)" : "");
 
-    /// <summary>Adds the number of rows to a JSON object, and a flag if the index order is unchecked.</summary>
+    /// <summary>Adds the number of rows to a JSON object, and what the check had to omit.</summary>
     internal void WriteSummary(Utf8JsonWriter json)
     {
         json.WriteNumber("rows", Rows);
         if (IsOrderUnchecked)
         {
             json.WriteBoolean("indexOrderUnchecked", true);
+        }
+
+        if (Skipped.Count > 0)
+        {
+            json.WriteNumber("tablesUnchecked", Skipped.Count);
         }
     }
 
@@ -124,6 +133,7 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
                             UnknownCollationAdvice,
                         ]
                     : [],
+                Skipped = result?.Skipped ?? [],
                 UndecidedFault = undecided,
             };
         }

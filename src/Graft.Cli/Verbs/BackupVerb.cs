@@ -160,6 +160,8 @@ internal static class BackupVerb
         database.WhyUnchecked is { } reason
             ? $"not verified, because graft's SQLite can't check the file ({PlainText.Of(reason)})"
         : database.WhyUnverified.Count > 0 ? "not verified"
+        : database.Skipped is [var (table, error), ..]
+            ? $"verified, except for tables that graft's SQLite can't check ({PlainText.Of($"{table}: {error}")})"
         : database.IsOrderUnchecked ? "verified, except for the index order, which depends on an extension"
         : "verified, no errors found";
 

@@ -9,4 +9,7 @@ internal sealed record CheckResult(List<string> Faults, string? WhyIncomplete = 
 {
     /// <summary>The first problem; null if none was found.</summary>
     internal string? Fault => Faults.FirstOrDefault();
+
+    /// <summary>The tables whose check failed with an SQL error, such as an unknown function.</summary>
+    internal IReadOnlyList<(string Table, string Error)> Skipped { get; init; } = [];
 }

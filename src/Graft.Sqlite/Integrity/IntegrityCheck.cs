@@ -184,25 +184,31 @@ internal static class IntegrityCheck
         catch (SqliteException exception) when (!opensAll && ResultCode.Primary(exception.Code) == ResultCode.Error)
         {
             // Since SQLite 3.44 the pragma opens all virtual tables, and an FTS4 index cannot be opened if the table
-            // that defines the index's columns was dropped. So check the other tables one at a time. Skip names that
-            // start with a digit, which could be parsed as the error limit.
-            const string Tables =
-                "SELECT name FROM sqlite_master WHERE type='table' AND rootpage>0 AND name NOT GLOB '[0-9]*' "
+            // that defines the index's columns was dropped. So check the other tables one at a time. Rule sets 1 to 6
+            // skip names that start with a digit, which older SQLite versions parse as the error limit.
+            string tables =
+                "SELECT name FROM sqlite_master WHERE type='table' AND rootpage>0 "
+                + (continues ? "" : "AND name NOT GLOB '[0-9]*' ")
                 + "UNION ALL SELECT 'sqlite_master'";
             List<string> faults = [];
+            List<(string Table, string Error)> skipped = [];
             string? unfinished = null;
-            foreach (string table in TableShape.Column(connection, Tables).TakeWhile(_ => faults.Count < maxFaults))
+            foreach (string table in TableShape.Column(connection, tables).TakeWhile(_ => faults.Count < maxFaults))
             {
-                (List<string> found, bool isAtLimit) = ReadTable(
-                    connection,
-                    $"{check}({TableShape.Quoted(table)})",
-                    imported,
-                    computesAll,
-                    maxFaults,
-                    ignores
-                );
-                faults.AddRange(found.Take(maxFaults - faults.Count));
-                unfinished ??= isAtLimit ? table : null;
+                try
+                {
+                    string pragma = $"{check}({TableShape.Quoted(table)})";
+                    (List<string> found, bool isAtLimit) = Read(connection, pragma, imported, maxFaults, ignores);
+                    faults.AddRange(found.Take(maxFaults - faults.Count));
+                    unfinished ??= isAtLimit ? table : null;
+                }
+                catch (SqliteException failed)
+                    when (!computesAll && ResultCode.Primary(failed.Code) == ResultCode.Error)
+                {
+                    // The check evaluates the expressions of generated columns and indexes. One may need an extension,
+                    // or fail for a row, as json_type(a, 'no path') does. Neither is corruption.
+                    skipped.Add((table, failed.Message));
+                }
             }
 
             return new(
@@ -212,32 +218,14 @@ internal static class IntegrityCheck
                         + "corruption, such as NULLs in a NOT NULL column, and its check of the whole database fails: "
                         + exception.Message
                     : null
-            );
+            )
+            {
+                Skipped = skipped,
+            };
         }
         finally
         {
             connection.Execute("PRAGMA ignore_check_constraints=OFF");
-        }
-    }
-
-    // The check evaluates generated columns, and an expression such as json_type(a, 'no path') may fail for a row. That
-    // is an error when the column is read, but not corruption.
-    private static (List<string> Faults, bool IsAtLimit) ReadTable(
-        SqliteConnection connection,
-        string check,
-        SqlRules? imported,
-        bool computesAll,
-        int maxFaults,
-        Predicate<string>? ignores
-    )
-    {
-        try
-        {
-            return Read(connection, check, imported, maxFaults, ignores);
-        }
-        catch (SqliteException failed) when (!computesAll && ResultCode.Primary(failed.Code) == ResultCode.Error)
-        {
-            return ([], false);
         }
     }
 

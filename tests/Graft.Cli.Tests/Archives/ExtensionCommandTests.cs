@@ -419,6 +419,25 @@ public sealed class ExtensionCommandTests : IDisposable
         Assert.Contains("verified, no errors found", saved.Out, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("CREATE INDEX sums ON t(digit_sum(n))", "digit_sum")]
+    [InlineData("ALTER TABLE t ADD COLUMN kind TEXT AS (json_type(n, 'no path'))", "no path")]
+    public async Task A_backup_names_a_table_that_it_could_not_check(string change, string reason)
+    {
+        await using ArchivedServer server = await StartAsync();
+        await server.WriteAsync($"CREATE TABLE t(n); INSERT INTO t VALUES (42); {change}");
+
+        TestTerminal saved = await RunAsync(server, 0, "backup", _scratch.PathOf("saved.db"));
+        TestTerminal json = await RunAsync(server, 0, "backup", _scratch.PathOf("other.db"), "--json");
+
+        Assert.Matches($@"verified, except for tables .* \(t: .*{reason}", saved.Out);
+        Assert.Contains(
+            "\"tablesUnchecked\":1",
+            json.Out.Replace(" ", "", StringComparison.Ordinal),
+            StringComparison.Ordinal
+        );
+    }
+
     [Fact]
     public async Task A_dump_cannot_call_a_shared_name_whichever_files_the_command_has()
     {
