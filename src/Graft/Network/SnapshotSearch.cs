@@ -24,8 +24,8 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
 
     private readonly ConcurrentDictionary<(GroupId Group, NodeId Node), Instant> _distrusted = new();
 
-    // The member whose snapshot the leader was last asked to offer.
-    private readonly ConcurrentDictionary<GroupId, NodeId> _proposed = new();
+    // The snapshot that the leader was last asked to offer instead of its own.
+    private readonly ConcurrentDictionary<GroupId, (EntryId Last, NodeId Holder)> _proposed = new();
 
     /// <summary>
     /// Temporarily avoids holders that claimed to have a snapshot but failed to deliver. Retrying them immediately
@@ -87,8 +87,9 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
             .FirstOrDefault(-1);
         if (newest >= 0)
         {
-            _proposed[group] = others[newest];
-            return await IsOfferedAsync(held[newest]!.Value) ? [] : [leader];
+            SnapshotPlace newer = held[newest]!.Value;
+            _proposed[group] = (newer.Last, others[newest]);
+            return await IsOfferedAsync(newer) ? [] : [leader];
         }
 
         if (held[^1] is not { } own || own.Last == offered.Last)
@@ -98,9 +99,9 @@ internal sealed class SnapshotSearch(Endpoint endpoint, NodeId self, NodeClock c
 
         // The holder of the offered snapshot is unavailable, or isn't a member in that snapshot. The search for the
         // leader's snapshot might find the same holder again, and the two offers would alternate forever.
-        if (_proposed.TryRemove(group, out NodeId proposed))
+        if (_proposed.TryRemove(group, out (EntryId Last, NodeId Holder) proposed) && proposed.Last == offered.Last)
         {
-            RecordFailed(group, [proposed]);
+            RecordFailed(group, [proposed.Holder]);
         }
 
         return await IsOfferedAsync(default) ? [] : [leader];
