@@ -52,8 +52,6 @@ public sealed class FaultLimitTests : IDisposable
         DatabaseFileException failed = Assert.Throws<DatabaseFileException>(file.FindFault);
 
         Assert.Contains("the table t stops after 100", failed.Message, StringComparison.Ordinal);
-        Assert.Null(ExternalFile.FindFault(_path, null, out string? whyUnchecked));
-        Assert.Equal(failed.Message, whyUnchecked);
     }
 
     [Fact]
@@ -108,18 +106,18 @@ public sealed class FaultLimitTests : IDisposable
         Assert.Equal(isNew ? "1000" : null, loaded.Scalar("SELECT id FROM t INDEXED BY numbers WHERE b = 0"));
     }
 
-    [Theory]
-    [InlineData("")]
-    [InlineData(Unopenable)]
-    public void Only_rule_set_7_rejects_a_load_whose_invalid_value_follows_the_limit(string other)
+    // Released rule sets have loaded such files. Calling one corrupt would make every node discard its database.
+    [Fact]
+    public void A_value_of_the_wrong_type_past_the_limit_is_not_corruption()
     {
-        Make(100, $"{other} UPDATE t SET c = 5 WHERE id = 1000;", isDamaged: false);
+        Make(100, "UPDATE t SET c = 5 WHERE id = 1000;", isDamaged: false);
         using SqliteConnection loaded = Open();
+        using DatabaseFile file = DatabaseFile.Open(_path);
 
-        string? refusal = LoadedDatabase.Refuse(loaded, RuleSets.Seventh);
-
-        Assert.Contains("NUMERIC value in t.c", refusal, StringComparison.Ordinal);
-        Assert.All(RuleSets.All.Take(6).Skip(1), rules => Assert.Null(LoadedDatabase.Refuse(loaded, rules)));
+        Assert.All(RuleSets.All.Skip(1), rules => Assert.Null(LoadedDatabase.Refuse(loaded, rules)));
+        Assert.Null(new CorruptionCheck(Open, new VirtualTime()).Check());
+        Assert.Null(IntegrityCheck.Verdict(loaded).Fault);
+        Assert.Null(file.FindFault());
     }
 
     private SqliteConnection Open() =>

@@ -168,15 +168,19 @@ internal static class IntegrityCheck
         Predicate<string>? ignores = null
     )
     {
+        // Stored data may have values of the wrong type where rule sets 1 to 6 didn't look, so those stay acceptable.
+        // That leaves nothing for a plain quick check to find past the limit, because SQLite checks the B-trees first.
+        Predicate<string> ignoresLater = fault => IsTypeFault(fault) || ignores?.Invoke(fault) == true;
+        bool passesLimit = continues && (imported is not null || check != "quick_check");
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
         {
             // The first run keeps the limit, because SQLite joins all faults of the B-trees into a single line.
             (List<string> faults, bool isAtLimit) = Read(connection, check, imported, maxFaults, ignores);
-            if (continues && isAtLimit && faults.Count == 0)
+            if (passesLimit && isAtLimit && faults.Count == 0)
             {
                 int count = Math.Min(maxFaults, DefaultLimit);
-                faults = Read(connection, $"{check}({int.MaxValue})", imported, count, ignores).Faults;
+                faults = Read(connection, $"{check}({int.MaxValue})", imported, count, ignoresLater).Faults;
             }
 
             return new(faults);
@@ -198,7 +202,8 @@ internal static class IntegrityCheck
                 try
                 {
                     string pragma = $"{check}({TableShape.Quoted(table)})";
-                    (List<string> found, bool isAtLimit) = Read(connection, pragma, imported, maxFaults, ignores);
+                    Predicate<string>? ignored = table is [>= '0' and <= '9', ..] ? ignoresLater : ignores;
+                    (List<string> found, bool isAtLimit) = Read(connection, pragma, imported, maxFaults, ignored);
                     faults.AddRange(found.Take(maxFaults - faults.Count));
                     unfinished ??= isAtLimit ? table : null;
                 }
@@ -213,7 +218,7 @@ internal static class IntegrityCheck
 
             return new(
                 faults,
-                continues && faults.Count == 0 && unfinished is not null
+                passesLimit && faults.Count == 0 && unfinished is not null
                     ? $"SQLite's check of the table {unfinished} stops after {DefaultLimit} findings that needn't be "
                         + "corruption, such as NULLs in a NOT NULL column, and its check of the whole database fails: "
                         + exception.Message
@@ -228,6 +233,11 @@ internal static class IntegrityCheck
             connection.Execute("PRAGMA ignore_check_constraints=OFF");
         }
     }
+
+    // The messages are "NUMERIC value in T.C", "TEXT value in T.C" and, for STRICT tables, "non-TYPE value in T.C".
+    private static bool IsTypeFault(string fault) =>
+        fault.Split(' ', 4) is [var type, "value", "in", _]
+        && (type is "NUMERIC" or "TEXT" || type.StartsWith("non-", StringComparison.Ordinal));
 
     private static (List<string> Faults, bool IsAtLimit) Read(
         SqliteConnection connection,

@@ -159,7 +159,8 @@ public sealed class DatabaseFile : IDisposable
     /// <summary>
     /// Runs a full integrity check, including indexes. Returns the first problem found, or null if there is none.
     /// </summary>
-    /// <exception cref="DatabaseFileException">The file could not be read or checked completely.</exception>
+    /// <remarks>Skips a table if the expression of an index or generated column fails, or needs an extension.</remarks>
+    /// <exception cref="DatabaseFileException">The file could not be read, or SQLite ended the check early.</exception>
     public string? FindFault()
     {
         CheckResult result = Check(lacksCollation: false, out _);

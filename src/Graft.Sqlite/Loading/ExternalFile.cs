@@ -76,7 +76,7 @@ internal static class ExternalFile
 
             // A full check compares indexes with their tables, which needs the program's collations and functions.
             CheckResult result = IntegrityCheck.Verdict(connection, "quick_check");
-            whyUnchecked = result.Skipped is [var (table, error), ..] ? $"{table}: {error}" : result.WhyIncomplete;
+            whyUnchecked = result.Skipped is [var (table, error), ..] ? $"{table}: {error}" : null;
             return result.Fault;
         }
         catch (SqliteException failed) when (CorruptionCheck.IsCorruption(failed))
