@@ -85,6 +85,7 @@ internal sealed record RestoredDatabase(
                     cancellation
                 );
             LocalDatabase database = export?.File ?? await CheckAsync(run, replay, scratch, cancellation);
+            database.WarnIfUnverified(run, "the restored database");
             if (export is null)
             {
                 SqliteFiles.Place(database.Path, path, replaces: false);

@@ -93,6 +93,16 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             LocalDatabase database = application is null
                 ? await CheckAsync(run, http.Node, partial, headers, extensions, cancellation)
                 : LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt);
+            if (database.WhyUnverified.Count > 0 && File.Exists(path))
+            {
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, $"the backup can't be verified, so it doesn't replace '{path}'")
+                    {
+                        Facts = [.. database.WhyUnverified, "to keep an unverified backup, give it a new name"],
+                    }
+                );
+            }
+
             EncryptedFile? encrypted = await output.PlaceAsync(partial, BackupContent.File, cancellation);
             NodeAddress node = http.Node;
             if (countsAsBackup && database.WhyUnverified.Count == 0)

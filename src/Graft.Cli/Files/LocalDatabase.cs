@@ -67,6 +67,15 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
         }
     }
 
+    /// <summary>Reports an undecided check in a command that doesn't fail because of it.</summary>
+    internal void WarnIfUnverified(Invocation run, string subject)
+    {
+        if (WhyUnverified.Count > 0)
+        {
+            run.Warn($"warning: {subject} isn't verified: {string.Join("; ", WhyUnverified)}");
+        }
+    }
+
     /// <summary>Reads and verifies a whole database file.</summary>
     /// <param name="path">The file.</param>
     /// <param name="library">See <see cref="Invocation.SqliteLibrary"/>.</param>

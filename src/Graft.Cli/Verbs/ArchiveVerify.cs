@@ -178,6 +178,11 @@ internal static class ArchiveVerify
                 run.Warn("warning: an extension replaces a collation, so checking the index order needs --extension");
             }
 
+            foreach ((string table, string error) in trial.Made.Database.Skipped)
+            {
+                run.Warn($"warning: the table {PlainText.Of(table)} can't be checked: {PlainText.Of(error)}");
+            }
+
             await run.Terminal.Out.WriteAsync(
                 run.IsJson ? trial.Json(name)
                 : run.IsQuiet ? ""
@@ -235,12 +240,15 @@ internal static class ArchiveVerify
         {
             var text = new StringBuilder($"restored in {Durations.Format(Taken)}: {Made.Database.Summary}\n");
             text.Append($"contains {Made.Place}\n");
-            string subject = Made.Export is null ? "the database" : "the data";
+            string subject =
+                Made.Export is not null ? "the data"
+                : Made.Database.Skipped.Count > 0 ? "the checked part of the database"
+                : "the database";
             text.Append(
                 Report is { } report
                     ? $"{subject} is intact, and matches the digest from {Words.Count(report.Nodes, "node")} "
                         + $"at entry {Words.Number(report.Entry.Value)}\n"
-                : Checksum is not null ? "the database is intact, and matches the leader's page checksum\n"
+                : Checksum is not null ? $"{subject} is intact, and matches the leader's page checksum\n"
                 : $"{subject} is intact; no digest to compare with was logged since the last base snapshot\n"
             );
             return text.ToString();

@@ -71,6 +71,7 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
             allowsRestoring: true,
             extensions: enabled is null ? null : local.With(enabled)
         );
+        backup.Database.WarnIfUnverified(run, "the safety copy");
         return backup.Database.Summary;
     }
 

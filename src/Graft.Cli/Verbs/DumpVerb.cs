@@ -48,11 +48,7 @@ internal static class DumpVerb
                 target.File,
                 isDraft: true
             );
-            if (!backup.IsVerified)
-            {
-                run.Warn($"warning: the data isn't verified: {string.Join("; ", backup.Database.WhyUnverified)}");
-            }
-
+            backup.Database.WarnIfUnverified(run, "the data");
             try
             {
                 using DatabaseFile file = DatabaseFile.Open(copy, run.SqliteLibrary);

@@ -214,14 +214,19 @@ public sealed class ExtensionCommandTests : IDisposable
         );
         await RunAsync(server, 0, "restore", path, "--yes");
         await server.SealAsync();
+        string older = _scratch.PathOf("older.db");
+        await File.WriteAllTextAsync(older, "an older backup", TestContext.Current.CancellationToken);
 
         TestTerminal[] checks =
         [
             await RunAsync(server, FailureCode.Incomplete, "backup", _scratch.PathOf("saved.db")),
+            await RunAsync(server, FailureCode.Refused, "backup", older, "--force"),
+            await RunAsync(server, 0, "restore", server.Archive, "--to", _scratch.PathOf("restored.db")),
             await new TestTerminal().ExpectAsync((int)FailureCode.Refused, "archive", "verify", server.Archive),
         ];
 
         Assert.All(checks, static each => Assert.Contains("stops after 100", each.Talk, StringComparison.Ordinal));
+        Assert.Equal("an older backup", await File.ReadAllTextAsync(older, TestContext.Current.CancellationToken));
     }
 
     [Fact]
@@ -436,6 +441,21 @@ public sealed class ExtensionCommandTests : IDisposable
             json.Out.Replace(" ", "", StringComparison.Ordinal),
             StringComparison.Ordinal
         );
+    }
+
+    [Fact]
+    public async Task An_archive_is_not_called_intact_if_a_table_could_not_be_checked()
+    {
+        await using ArchivedServer server = await StartEffectsAsync();
+        await server.WriteAsync(
+            "CREATE TABLE t(n); INSERT INTO t VALUES (42); ALTER TABLE t ADD kind TEXT AS (json_type(n, 'no path'))"
+        );
+        await server.SealAsync();
+
+        TestTerminal verified = await new TestTerminal().ExpectAsync(0, "archive", "verify", server.Archive);
+
+        Assert.Contains("the table t can't be checked", verified.Talk, StringComparison.Ordinal);
+        Assert.Contains("the checked part of the database is intact", verified.Out, StringComparison.Ordinal);
     }
 
     [Fact]
