@@ -21,7 +21,7 @@ internal interface ITreeReader
     bool TryFind(TreePath path, out TreeEntry entry);
 
     /// <summary>Returns the path of the entry with an ID, or null unless that entry has the given version.</summary>
-    /// <remarks>An entry in the trash counts as deleted.</remarks>
+    /// <remarks>The path may be in <see cref="TreePath.Trash"/>.</remarks>
     TreePath? FindPath(int id, ulong version);
 
     /// <summary>

@@ -1,8 +1,8 @@
 namespace Graft.DatabasePages;
 
 /// <summary>
-/// Keeps the entries whose deletions only coincided with the application's calls (<see cref="Remover.Hidden"/>). A wipe
-/// restores them, because it may have deleted them itself, but a failover doesn't.
+/// Keeps the entries that either the application or an outside process has removed (<see cref="Remover.Hidden"/>). A
+/// wipe restores them, because it may have deleted them itself, but a failover doesn't.
 /// </summary>
 /// <remarks>
 /// The entries have numbered names in a directory of the trash that matches no root, so only this object knows their
@@ -19,7 +19,10 @@ internal sealed class AmbiguousDeletions(ITreeReader tree, TimeProvider time)
     internal static readonly TreePath Directory = TreePath.Of("=");
 
     // Each quiet period has its own subdirectory, so that one operation deletes all of its entries.
-    private readonly Queue<(long Period, TreePath Place, TreePath Path)> _entries = [];
+    private readonly Queue<(long Period, long Number, TreePath Place, TreePath Path)> _entries = [];
+
+    // For each path that has had another file, the number of the last entry that is older than that file.
+    private readonly Dictionary<TreePath, long> _superseded = [];
     private readonly long _started = time.GetTimestamp();
     private long _oldestPeriod = long.MaxValue;
     private long _count;
@@ -36,9 +39,18 @@ internal sealed class AmbiguousDeletions(ITreeReader tree, TimeProvider time)
     {
         long period = CurrentPeriod;
         TreePath place = Directory.Child(TreePath.Of($"{period:x}/{++_count:x}").Bytes.Span);
-        _entries.Enqueue((period, place, path));
+        _entries.Enqueue((period, _count, place, path));
         UpdateOldest();
         return place;
+    }
+
+    /// <summary>Records that a path has had a later file than those that are kept for it.</summary>
+    internal void Supersede(TreePath path)
+    {
+        if (!IsEmpty)
+        {
+            _superseded[path] = _count;
+        }
     }
 
     /// <summary>Plans the deletion of the expired entries, and forgets them.</summary>
@@ -51,6 +63,12 @@ internal sealed class AmbiguousDeletions(ITreeReader tree, TimeProvider time)
             UpdateOldest();
         }
 
+        long oldest = IsEmpty ? long.MaxValue : _entries.Peek().Number;
+        foreach ((TreePath path, _) in _superseded.Where(each => each.Value < oldest))
+        {
+            _superseded.Remove(path);
+        }
+
         return
         [
             .. from path in directories
@@ -60,24 +78,23 @@ internal sealed class AmbiguousDeletions(ITreeReader tree, TimeProvider time)
     }
 
     /// <summary>Plans the moves that turn the entries into outside deletions, and forgets them.</summary>
-    internal List<PlannedOperation> TakeAll()
+    internal List<PlannedOperation> TakeAll(RenamedCopies renamed)
     {
         var layout = new TrashLayout(tree, isUndecided: false);
-        HashSet<TreePath> files = [];
         Dictionary<TreePath, TreePath> moves = [];
-        foreach ((_, TreePath place, TreePath path) in _entries.Reverse())
+        foreach ((_, long number, TreePath place, TreePath path) in _entries.Reverse())
         {
             // Directories are merged, but a file returns only in its latest version.
             if (
                 layout.IsDirectory(place) is { } isDirectory
-                && (isDirectory || (layout.IsDirectory(path) != false && files.Add(path)))
+                && (isDirectory || renamed.Contains(place) || number > _superseded.GetValueOrDefault(path))
             )
             {
                 moves[place] = path;
             }
         }
 
-        layout.Follow([], moves);
+        layout.Follow([], moves, isOlder: true);
         Clear();
         return layout.Operations;
     }
@@ -86,6 +103,8 @@ internal sealed class AmbiguousDeletions(ITreeReader tree, TimeProvider time)
     {
         _entries.Clear();
         _entries.TrimExcess();
+        _superseded.Clear();
+        _superseded.TrimExcess();
         UpdateOldest();
     }
 

@@ -66,6 +66,9 @@ internal sealed partial class ChangeTracker
                 case FileHint.RemovingHidden:
                     Removals.AnnounceHidden((HiddenCalls)process);
                     break;
+                case FileHint.OmittingTargets:
+                    Removals.OnTargetsOmitted();
+                    break;
                 case FileHint.RenameFailed:
                     Removals.Retract(path);
                     MarkName(path);
@@ -184,7 +187,8 @@ internal sealed partial class ChangeTracker
             && _unpaired.Remove(change.Cookie, out (NameChange Move, DirtyPath Changes) source)
         )
         {
-            Removals.OnRenamed(source.Move, _watches.PathOf(change));
+            TreePath? target = _watches.PathOf(change);
+            Removals.OnRenamed(source.Move, target, target is { } to && !IsIgnored(to, change.IsDirectory));
             moved = source.Changes;
         }
 

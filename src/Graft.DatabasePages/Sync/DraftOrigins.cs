@@ -99,12 +99,18 @@ internal sealed class DraftOrigins(
     private bool IsRenamedAway(TreePath origin, TreePath path, in LocalStatus status)
     {
         bool isDirectory = status.Kind == LocalKind.Directory;
-        return AllowsMoves
-            && tracker.Removals.History.Find(origin, isDirectory) is { IsRenamed: true } fate
-            && (isDirectory ? fate.Remover != Remover.Application : fate is { Remover: null, IsReplaced: false })
-            && (fate.Path != path || fate.IsTargetUnknown)
-            && (fate.IsConfirmed || inodes.Find(status.Inode) != origin)
-            && !tracker.Databases.Paths.Any(database => database.IsAtOrBelow(path));
+        NameHistory history = tracker.Removals.History;
+        EntryFate fate = history.Find(origin, isDirectory);
+        bool isElsewhere =
+            fate.IsRenamed
+            && (isDirectory || fate.Remover != Remover.Application)
+            && (fate.Path != path || fate.IsTargetUnknown);
+        bool isOtherInode = inodes.Find(status.Inode) != origin;
+        return (
+                isDirectory
+                    ? AllowsMoves && isElsewhere && (fate.IsConfirmed || isOtherInode)
+                    : isElsewhere || (fate.IsGuessed && (history.MayHaveLosses || isOtherInode))
+            ) && !tracker.Databases.Paths.Any(database => database.IsAtOrBelow(path));
     }
 
     private TreeEntry? FindLike(TreePath path, in LocalStatus status) =>
@@ -129,15 +135,19 @@ internal sealed class DraftOrigins(
         // The pass may have read the target of a rename that is later than its start.
         return IsAllowedBy(tracker.Removals.History) || IsAllowedBy(tracker.GetLatestHistory(source, isDirectory));
 
-        // If a rename's target may have neither a hint nor an event, only the inode number identifies it.
+        // If no hint or event shows where an entry is, only its inode number identifies it. That suffices for a
+        // directory, whose contents are checked separately, but a file may have been deleted and its number reused.
+        // The files of a directory that an outside process has renamed are the exception, to avoid sending them again.
         bool IsAllowedBy(NameHistory history) =>
             history.Find(source, isDirectory) switch
             {
-                { Remover: { } remover } => remover == Remover.Application,
-                var fate => fate.Path == path
-                    || fate.IsTargetUnknown
-                    || fate.IsInOutsideRename
-                    || (!isDirectory && fate.FindFileRemover(Exists) == Remover.Application),
+                { IsGuessed: true } => !history.MayHaveLosses,
+                { Remover: { } remover } => remover == Remover.Application && !isDirectory,
+                var fate when isDirectory => fate.Path == path || fate.IsTargetUnknown || fate.IsInOutsideRename,
+                { IsTargetUnknown: true } => false,
+                { IsInOutsideRename: true } => true,
+                { MayHaveFailed: true, IsReplaced: false } fate => fate.Path == path,
+                var fate => fate.Path == path || fate.FindFileRemover(Exists) == Remover.Application,
             };
 
         bool Exists(TreePath place) => place == path || context.Local.Stat(place).Kind == LocalKind.File;

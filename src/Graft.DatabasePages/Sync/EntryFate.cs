@@ -14,6 +14,18 @@ internal readonly record struct EntryFate(TreePath Path, Remover? Remover)
     /// <summary>Whether an event confirms such a rename.</summary>
     internal bool IsConfirmed { get; init; }
 
+    /// <summary>Whether the last such rename had no event, and may have failed.</summary>
+    internal bool MayHaveFailed { get; init; }
+
+    /// <summary>Whether other calls with the same hints and events would have left the file at another path.</summary>
+    internal bool IsGuessed { get; init; }
+
+    /// <summary>Whether the application may have removed the file at such a path.</summary>
+    internal bool MayBeRemoved { get; init; }
+
+    /// <summary>Whether the application has replaced the file by an exchange, and then deleted it.</summary>
+    internal bool IsUnlinked { get; init; }
+
     /// <summary>Whether a rename has replaced the entry. The other properties then describe the replacement.</summary>
     internal bool IsReplaced { get; init; }
 
@@ -31,7 +43,7 @@ internal readonly record struct EntryFate(TreePath Path, Remover? Remover)
     internal Remover FindFileRemover(Func<TreePath, bool> exists) =>
         Remover
         ?? (
-            IsRenamed && !IsTargetUnknown && (exists(Path) || (OtherPath is { } other && exists(other)))
+            IsRenamed && !IsTargetUnknown && exists(Path)
                 ? DatabasePages.Remover.Application
                 : DatabasePages.Remover.Outside
         );

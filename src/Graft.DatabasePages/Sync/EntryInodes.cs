@@ -37,5 +37,6 @@ internal sealed class EntryInodes(ITreeReader tree)
     /// <summary>Lists the files that may have changes that nothing has reported.</summary>
     internal IEnumerable<TreePath> ListPatched() => _patched.Select(PathOf).OfType<TreePath>();
 
-    private TreePath? PathOf(int id) => tree.FindPath(id, _byId[id].Version);
+    private TreePath? PathOf(int id) =>
+        tree.FindPath(id, _byId[id].Version) is { } path && path.Root != TreePath.Trash ? path : null;
 }

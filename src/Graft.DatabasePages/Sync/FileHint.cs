@@ -55,4 +55,10 @@ internal enum FileHint : byte
 
     /// <summary>Like <see cref="Promoted"/>, for an empty file. The supervisor never sends this value.</summary>
     PromotedEmpty = 100,
+
+    /// <summary>
+    /// The supervisor is that of 0.5.0 or older, and omits <see cref="RenamingFileTo"/>. The node adds this hint
+    /// itself, without a path.
+    /// </summary>
+    OmittingTargets = 101,
 }

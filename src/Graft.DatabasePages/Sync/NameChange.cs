@@ -28,6 +28,12 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
     /// <summary>Whether the rename may have a target inside the roots whose event was missed.</summary>
     internal bool IsTargetUnknown { get; set; }
 
+    /// <summary>Whether a hint has named the target, so that the call is known to be a plain rename.</summary>
+    internal bool IsTargetAnnounced { get; set; }
+
+    /// <summary>Whether a hint of this rename would have named the target.</summary>
+    internal bool IsTargetAnnounceable { get; set; }
+
     /// <summary>Whether the target's entry gets this path.</summary>
     internal bool IsExchange { get; set; }
 
@@ -49,11 +55,17 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
     /// <summary>Returns whether the call of this hint can have caused an event at its path.</summary>
     /// <remarks>A hint lacks an excluded target, and the supervisor of 0.5.0 sends no target for a file.</remarks>
     internal bool Explains(NameChange change) =>
-        IsDirectory == change.IsDirectory && (change.LacksTarget || Target is null || change.Target == Target);
+        IsDirectory == change.IsDirectory
+        && (change.LacksTarget || (Target is null ? !change.IsTargetAnnounceable : change.Target == Target));
 
-    /// <summary>Returns this hint, or a copy with the target that only its event shows.</summary>
+    /// <summary>Returns this hint, or a copy with the move that only its event shows.</summary>
     internal NameChange CompleteWith(NameChange change) =>
-        Target is null && change.Target is not null
-            ? new(path, remover, pass, timestamp) { IsDirectory = IsDirectory, Target = change.Target }
+        Target is null && (change.Target is not null || (change.IsMove && IsDirectory))
+            ? new(path, remover, pass, timestamp)
+            {
+                IsDirectory = IsDirectory,
+                IsMove = true,
+                Target = change.Target,
+            }
             : this;
 }

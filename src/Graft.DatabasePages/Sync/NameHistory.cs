@@ -15,6 +15,12 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
     /// <summary>The entries that the calls have named, and the directories above them.</summary>
     internal IEnumerable<(TreePath Path, bool IsDirectory)> Origins => _byOrigin.Keys;
 
+    /// <summary>Whether the sequence may contain or lack a deletion by an outside process.</summary>
+    internal bool MayHaveLosses { get; init; }
+
+    /// <summary>Whether the hints of files lack their targets, and the events can't supply them reliably.</summary>
+    internal bool MayBeMispaired { get; init; }
+
     /// <summary>Returns the current path of any entry, which follows the nearest directory that has moved.</summary>
     /// <param name="path">The entry.</param>
     /// <param name="locate">Returns the current path of an entry that has itself moved, or else null.</param>
@@ -31,15 +37,25 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         Entry entry = Resolve(call.Path, call.IsDirectory);
         entry.Predecessor?.IsRenamedOnlyFromOutside &= call.Remover == Remover.Outside;
+        if (call is not ({ Remover: Remover.Outside, Target: null } or { IsDirectory: true }))
+        {
+            entry.Twin?.MayBeRemoved = true;
+            entry.IsGuessed |= MayBeMispaired;
+            entry.MayBeRemoved |= MayBeMispaired;
+        }
+
         if (call.Target is not { } target)
         {
             Remove(entry, call, outcome);
         }
         else if (outcome != CallOutcome.NoEffect && !target.IsAtOrBelow(call.Path) && !call.Path.IsAtOrBelow(target))
         {
+            Entry other = Resolve(target, call.IsDirectory);
+            other.IsGuessed |= MayBeMispaired && !call.IsDirectory;
+            other.Twin?.MayBeRemoved |= other.Twin != entry || call.IsExchange;
             if (call.IsExchange)
             {
-                Exchange(entry, Resolve(target, call.IsDirectory), outcome);
+                Exchange(entry, other, outcome);
                 if (call.IsTargetDirectory != call.IsDirectory)
                 {
                     Exchange(Resolve(call.Path, !call.IsDirectory), Resolve(target, !call.IsDirectory), outcome);
@@ -49,7 +65,18 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             }
 
             bool isOnlyOutside = !entry.IsRenamed || entry.IsRenamedOnlyFromOutside;
-            Entry next = Rename(entry, Resolve(target, call.IsDirectory), outcome);
+            (Entry Source, Entry Replaced)? previous = entry.UnannouncedRename;
+            Entry next = Rename(entry, other, outcome);
+            if (call is { IsDirectory: false, IsTargetAnnounced: false })
+            {
+                // An exchange has the events of a rename and its reversal (vfs_rename in fs/namei.c).
+                entry.UnannouncedRename = (next, other);
+                if (previous is var (source, replaced) && source == other && !source.IsRenamed)
+                {
+                    (entry.IsGuessed, replaced.IsGuessed, next.Twin) = (true, true, entry);
+                }
+            }
+
             if (call.Remover == Remover.Outside)
             {
                 (entry.IsRenamedFromOutside, entry.IsRenamedOnlyFromOutside) = (true, isOnlyOutside);
@@ -83,11 +110,19 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         Entry entry = published.Latest;
         Entry? other = entry.IfFailed is { IsRenamed: true } or { Remover: not null } ? entry.IfFailed.Latest : null;
-        return new EntryFate(entry.Path, FindRemover(entry) ?? other?.Remover)
+        return new EntryFate(entry.Path, FindRemover(entry))
         {
             IsRenamed = entry.IsRenamed,
             IsRenamedOnlyFromOutside = entry.IsRenamedOnlyFromOutside,
             IsConfirmed = entry.IsConfirmed,
+            MayHaveFailed = entry.MayHaveFailed,
+            IsGuessed = published.IsGuessed,
+            MayBeRemoved =
+                published.MayBeRemoved
+                || entry.MayBeRemoved
+                || other?.Remover is not null
+                || (entry != published && (entry.HasReplacedGuessed || (entry.IsGuessed && !published.IsGuessed))),
+            IsUnlinked = published.IsUnlinked,
             IsReplaced = entry != published,
             IsTargetUnknown = entry.IsTargetUnknown,
             IsInOutsideRename = IsInOutsideRename(entry.Parent),
@@ -100,14 +135,19 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
     private static Remover? FindRemover(Entry entry) => entry.Remover ?? FindAbove(entry.Parent, entry.IsMissing);
 
-    // A hidden call may only have coincided with an event, so it explains no earlier deletion inside its directory.
+    // The removal of a directory explains no earlier deletion inside it. A hidden one may itself be a coincidence.
     private static Remover? FindAbove(Entry? directory, bool isMissing)
     {
         for (Entry? above = directory?.Latest; above is not null; above = above.Parent?.Latest)
         {
-            if (above.Remover == Remover.Application || (above.IsMovedOut && !isMissing))
+            if (above.IsMovedOut && !isMissing)
             {
                 return above.Remover;
+            }
+
+            if (above.Remover == Remover.Application)
+            {
+                return Remover.Hidden;
             }
 
             isMissing |= above.IsMissing || above.Remover is not null;
@@ -132,6 +172,12 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         {
             entry.Vacate();
             (entry.Remover, entry.IsMovedOut) = (call.Remover, call.IsMove);
+
+            // An exchange and the deletion of one of its files have the effect of a rename over that file.
+            if (call.IsHint && entry.Partner is { } partner && partner.Latest != entry)
+            {
+                (entry.Replacement, entry.IsUnlinked) = (partner, true);
+            }
         }
         else if (!call.IsDirectory)
         {
@@ -147,6 +193,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         entry.PutAt(replaced.Parent!, replaced.Name);
         entry.OnRenamed(outcome);
         entry.IsStored |= replaced.IsStored;
+        entry.HasReplacedGuessed |= replaced.IsGuessed || replaced.HasReplacedGuessed;
 
         // The replacement's contents may never be published. A directory keeps what outside processes deleted from it.
         replaced.Replacement = entry;
@@ -168,6 +215,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         other.PutAt(parent, name);
         one.OnRenamed(outcome);
         other.OnRenamed(outcome);
+        (one.Partner, other.Partner) = one.IsDirectory ? (null, null) : (other, one);
     }
 
     private Entry Resolve(TreePath path, bool isDirectory)
@@ -240,9 +288,18 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         /// </summary>
         internal Entry? Predecessor { get; set; }
 
+        /// <summary>The file that has got this one's name, if the last rename was an announced exchange.</summary>
+        internal Entry? Partner { get; set; }
+
+        /// <summary>The file that has this name if its rename and the reversal were really an exchange.</summary>
+        internal Entry? Twin { get; set; }
+
+        /// <summary>The entries that the last rename has vacated and replaced, unless it was announced.</summary>
+        internal (Entry Source, Entry Replaced)? UnannouncedRename { get; set; }
+
         internal Remover? Remover { get; set; }
 
-        /// <summary>Whether a hidden call has moved the entry out of the roots, with its contents.</summary>
+        /// <summary>Whether the application has moved the entry out of the roots, with its contents.</summary>
         internal bool IsMovedOut { get; set; }
 
         /// <summary>Whether an event shows that an outside process has removed the entry.</summary>
@@ -258,6 +315,17 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         internal bool IsRenamedOnlyFromOutside { get; set; }
 
         internal bool IsConfirmed { get; private set; }
+
+        internal bool MayHaveFailed { get; private set; }
+
+        internal bool IsGuessed { get; set; }
+
+        /// <summary>Whether the files that share this one's fate may never have been replaced.</summary>
+        internal bool HasReplacedGuessed { get; set; }
+
+        internal bool MayBeRemoved { get; set; }
+
+        internal bool IsUnlinked { get; set; }
 
         internal bool IsTargetUnknown { get; set; }
 
@@ -278,6 +346,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         internal void OnRenamed(CallOutcome outcome)
         {
             (IsRenamed, IsRenamedOnlyFromOutside, IsMissing, Remover, IfFailed) = (true, false, false, null, null);
+            (Partner, Twin, UnannouncedRename, MayHaveFailed) = (null, null, null, outcome == CallOutcome.Unknown);
             IsConfirmed |= outcome == CallOutcome.Succeeded;
         }
     }

@@ -38,8 +38,9 @@ internal static class NameJournal
             PairLateHints(changes, partners, rank);
         }
 
-        SortPairsWithoutTargets(changes, partners);
+        SortPairs(changes, partners);
         List<(int Position, NameChange Change, CallOutcome Outcome)> calls = [];
+        HashSet<(TreePath Path, TreePath? Target)> unexplained = [];
         int earliest = 0;
         foreach ((int index, NameChange change) in changes.Index())
         {
@@ -49,10 +50,15 @@ internal static class NameJournal
                 // A late hint moves up to its event, but not past another hint. Nor does it move past a hidden call,
                 // which has waited until the node had read the earlier hints.
                 earliest = Math.Max(earliest, partner == Unpaired ? index : Math.Min(partner, index));
+
+                // If a rename's event occurs twice, the hint must stay with the one that it replaces.
+                int position = unexplained.Contains((change.Path, change.Target))
+                    ? Math.Max(earliest, partner)
+                    : earliest;
                 calls.Add(
                     partner == Unpaired
-                        ? (earliest, change, Assess(change))
-                        : (earliest, change.CompleteWith(changes[partner]), CallOutcome.Succeeded)
+                        ? (position, change, Assess(change))
+                        : (position, change.CompleteWith(changes[partner]), CallOutcome.Succeeded)
                 );
             }
             else if (partner == Unpaired || (change is { Remover: Remover.Hidden, IsMove: false } && partner < index))
@@ -60,6 +66,7 @@ internal static class NameJournal
                 // The hint of a failed call must not cancel a hidden deletion, and replaying both is harmless.
                 earliest = change.Remover == Remover.Hidden ? index : earliest;
                 calls.Add((index, change, CallOutcome.Succeeded));
+                _ = change.Target is not null && unexplained.Add((change.Path, change.Target));
             }
         }
 
@@ -87,21 +94,31 @@ internal static class NameJournal
     private static void PairEarlyHints(List<NameChange> changes, int[] partners, Rank rank)
     {
         Dictionary<TreePath, int> hints = [];
+        int exchange = 0;
         foreach ((int index, NameChange change) in changes.Index())
         {
             if (change.IsHint)
             {
                 hints[change.Path] = index;
+                exchange = change.IsExchange ? index : exchange;
             }
             else if (
                 HasRank(change, rank)
                 && hints.TryGetValue(change.Path, out int hint)
-                && (rank >= Rank.Removal || changes[hint].Target is not null)
+                && (rank >= Rank.Removal || (changes[hint].Target is not null && !SplitsExchange(hint, index)))
             )
             {
                 TryPair(changes, partners, hint, index);
             }
         }
+
+        // The two events of an exchange are normally adjacent, so a single rename more likely has another cause.
+        bool SplitsExchange(int hint, int change) =>
+            changes[hint].IsRedundant
+                ? partners[exchange] == Unpaired
+                : changes[hint].IsExchange
+                    && change + 1 < changes.Count
+                    && (!changes[change + 1].IsMove || changes[change + 1].Path != changes[change].Target);
     }
 
     // A late hint gets the last of the fitting events, because the earlier ones may have other causes.
@@ -130,23 +147,14 @@ internal static class NameJournal
             && earlier.TryPop(out _);
     }
 
-    // Only their order shows which of a path's hints without targets belongs to a rename.
-    private static void SortPairsWithoutTargets(List<NameChange> changes, int[] partners)
+    // Only their order shows which of several identical hints belongs to which event.
+    private static void SortPairs(List<NameChange> changes, int[] partners)
     {
-        int[] hints =
-        [
-            .. Enumerable
-                .Range(0, changes.Count)
-                .Where(index => changes[index] is { IsHint: true, Target: null } && partners[index] != Unpaired),
-        ];
-        HashSet<TreePath> renamed =
-        [
-            .. from hint in hints where changes[partners[hint]].Target is not null select changes[hint].Path,
-        ];
         foreach (
-            IEnumerable<int> alike in hints
-                .Where(hint => renamed.Contains(changes[hint].Path))
-                .GroupBy(hint => (changes[hint].Path, changes[hint].IsDirectory))
+            IEnumerable<int> alike in Enumerable
+                .Range(0, changes.Count)
+                .Where(index => changes[index].IsHint && partners[index] != Unpaired)
+                .GroupBy(hint => (changes[hint].Path, changes[hint].IsDirectory, changes[hint].Target))
         )
         {
             int[] events = [.. alike.Select(hint => partners[hint]).Order()];

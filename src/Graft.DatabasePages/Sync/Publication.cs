@@ -41,7 +41,7 @@ internal sealed class Publication
                 where !each.IsOverwritten
                 select new PlannedOperation(each.Path, batch => batch.TryAddDelete(each.Path)),
             ];
-        _removals.AddRange([.. trash?.Moves ?? [], .. deletions]);
+        _removals.AddRange([.. trash?.Moves ?? [], .. trash?.Displacements ?? [], .. deletions]);
 
         // An entry must leave a directory before that directory is moved or deleted.
         Structure =

@@ -25,6 +25,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
     private readonly Dictionary<TreePath, NameChange> _awaited = [];
     private long _pass;
     private int _callCount;
+    private volatile bool _omitsTargets;
 
     // The last two hints, which further hints can turn into a rename.
     private (NameChange? Previous, NameChange? Last) _hints;
@@ -136,13 +137,16 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
                 _renamedSince.Add(target);
             }
 
-            (call.Target, call.IsExchange) = (target, isExchange);
+            (call.Target, call.IsExchange, call.IsTargetAnnounced) = (target, isExchange, true);
             call.IsDirectory |= hint == FileHint.RenamingTo;
             _hints = default;
             _renamedSince.Add(call.Path);
             return call.Path;
         }
     }
+
+    /// <summary>Records that the supervisor announces a file's rename like a deletion.</summary>
+    internal void OnTargetsOmitted() => _omitsTargets = true;
 
     /// <summary>Forgets a path's last announced exchange or directory rename, which may lack a target.</summary>
     internal void Retract(TreePath source)
@@ -235,11 +239,12 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
     }
 
     /// <summary>Records that a move has ended inside the roots, at a path that is null if it is unknown.</summary>
-    internal void OnRenamed(NameChange move, TreePath? target)
+    internal void OnRenamed(NameChange move, TreePath? target, bool isReplicated)
     {
         lock (_gate)
         {
             (move.Target, move.IsTargetUnknown) = (target, target is null);
+            move.IsTargetAnnounceable = isReplicated && !_omitsTargets;
             _renamedSince.Add(move.Path);
             if (_removals.TryGetValue(move.Path, out Removal removal))
             {
@@ -286,11 +291,11 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
             _pass++;
             _awaited.Clear();
-            _latest = History = new NameHistory();
+            (NameChange, CallOutcome)[] calls = [.. Merge(mayLackEvents)];
+            _latest = History = Replay(calls, mayLackEvents);
             (_renamedSince, _rebuilds) = ([], 0);
-            foreach ((NameChange call, CallOutcome outcome) in Merge(mayLackEvents))
+            foreach ((NameChange call, CallOutcome outcome) in calls)
             {
-                History.Replay(call, outcome);
                 _awaited.Remove(call.Path);
                 if (outcome == CallOutcome.NoEffect && call.Target is null)
                 {
@@ -316,11 +321,8 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
             if (!source.IsEmpty && _rebuilds < RebuildsPerPassMax)
             {
-                (_latest, _renamedSince, _rebuilds) = (new NameHistory(), [], _rebuilds + 1);
-                foreach ((NameChange call, CallOutcome outcome) in Merge(mayLackEvents))
-                {
-                    _latest.Replay(call, outcome);
-                }
+                _latest = Replay([.. Merge(mayLackEvents)], mayLackEvents);
+                (_renamedSince, _rebuilds) = ([], _rebuilds + 1);
             }
 
             return _latest;
@@ -384,6 +386,33 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
     private IEnumerable<(NameChange Change, CallOutcome Outcome)> Merge(Func<TreePath, bool> mayLackEvents) =>
         NameJournal.Merge(_changes, _droppedIn is null ? mayLackEvents : static _ => true);
+
+    private NameHistory Replay((NameChange Call, CallOutcome Outcome)[] calls, Func<TreePath, bool> mayLackEvents)
+    {
+        bool hasGaps =
+            _droppedIn is not null
+            || _changes.Exists(each =>
+                each.IsTargetUnknown || mayLackEvents(each.Path) || (each.Target is { } to && mayLackEvents(to))
+            );
+
+        // A hint without a target fits any event at its path, so an unexplained rename may be the hint's own.
+        bool mayBeMispaired =
+            _omitsTargets
+            && (
+                hasGaps
+                || Array.Exists(calls, static each => each.Call is { Remover: Remover.Outside, Target: not null })
+            );
+        var history = new NameHistory
+        {
+            MayBeMispaired = mayBeMispaired,
+            MayHaveLosses =
+                hasGaps
+                || mayBeMispaired
+                || Array.Exists(calls, static each => each.Call is { IsHint: false, Target: null }),
+        };
+        Array.ForEach(calls, each => history.Replay(each.Call, each.Outcome));
+        return history;
+    }
 
     // Forgets the calls on files that were never published, which accumulate while publications fail.
     private void Compact(Func<TreePath, bool> mayLackEvents, Func<TreePath, bool> isStored)

@@ -6,8 +6,8 @@ internal enum Remover : byte
     Application,
 
     /// <summary>
-    /// Probably a process of the application that the supervisor can't inspect, because the removal coincided with its
-    /// call. See <see cref="AmbiguousDeletions"/>.
+    /// Either the application or an outside process. For example, the removal coincided with a call of a process that
+    /// the supervisor can't inspect. See <see cref="AmbiguousDeletions"/>.
     /// </summary>
     Hidden,
     Outside,

@@ -270,31 +270,36 @@ internal sealed class SyncRound
     // Returns false if the directories must be captured again.
     private async ValueTask<bool> TryPublishAsync(WaitingCommit? commit)
     {
-        TrashPlan? trash = Trash is null ? null : new TrashPlan(_context, _reader.Draft, _tracker, Trash, _wasRefused);
+        TrashPlan? trash = Trash is null
+            ? null
+            : new TrashPlan(_context, _reader.Draft, _tracker, _inodes, Trash, _wasRefused);
         var publication = new Publication(_context, _reader.Draft, trash);
         _deletions = publication.OnlyDeletes ? publication.Structure : null;
 
         // Moves and deletions can't be deferred. If they exceed a log entry, the moved files are sent again, and the
         // deletions follow the publication, so that the tree briefly has too many files instead of too few.
         bool fits = _sender.CanPublish(publication.Structure);
-        if (!fits && _reader.Draft.Moved.Count > 0)
+        if (!fits && _reader.Origins.AllowsMoves && _reader.Draft.Moved.Count > 0)
         {
             _reader.Origins.AllowsMoves = false;
             await AbortAsync(null);
             return false;
         }
 
-        List<PlannedOperation> remaining = publication.Structure;
+        (List<PlannedOperation> first, List<PlannedOperation> remaining) = (
+            fits ? publication.Structure : [],
+            publication.Structure
+        );
         if (!fits && trash is { MustMoveFirst: true })
         {
             // An outside process has deleted these entries, and a failover restores them.
             await _sender.FlushAsync();
             await _sender.ApplyAsync([.. trash.Layout.Operations, .. trash.Moves]);
-            remaining = trash.Deletions;
+            (first, remaining) = (_sender.CanPublish(trash.Displacements) ? trash.Displacements : [], trash.Deletions);
         }
 
         await _sender.PublishAsync(
-            fits ? publication.Structure : [],
+            first,
             publication.Contents,
             publication.Nodes.Select(static node => node.File?.Upload ?? 0),
             _files.EndDraft(),

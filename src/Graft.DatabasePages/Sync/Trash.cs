@@ -28,6 +28,8 @@ internal sealed class Trash(SyncContext context, ChangeTracker tracker, PageRun 
 
     internal AmbiguousDeletions Ambiguous { get; } = new(context.Tree, context.Time);
 
+    internal RenamedCopies Renamed { get; } = new(context.Tree);
+
     internal bool Exists => context.Tree.TryFind(TreePath.Trash, out _);
 
     /// <summary>Whether the trash has outside deletions. Ambiguous deletions alone don't indicate a wipe.</summary>
@@ -140,8 +142,23 @@ internal sealed class Trash(SyncContext context, ChangeTracker tracker, PageRun 
 
     /// <summary>Makes the ambiguous deletions restorable, because the run has seen a wipe.</summary>
     /// <exception cref="BatchRefusedException">Some of them may stay deleted.</exception>
-    internal async Task IncludeAmbiguousAsync() =>
-        await (Ambiguous.IsEmpty ? default : new BatchSender(run, context.Time).ApplyAsync(Ambiguous.TakeAll()));
+    internal async Task IncludeAmbiguousAsync()
+    {
+        if (Ambiguous.IsEmpty)
+        {
+            return;
+        }
+
+        var sender = new BatchSender(run, context.Time);
+        await sender.ApplyAsync(Ambiguous.TakeAll(Renamed));
+        var layout = new TrashLayout(context.Tree, isUndecided: false);
+        foreach (TreePath path in Renamed.List().Where(path => context.Tree.TryFind(path, out _)))
+        {
+            layout.MoveAside(path, path);
+        }
+
+        await sender.ApplyAsync(layout.Operations);
+    }
 
     /// <summary>Makes the deletions final, except for the recent ambiguous ones.</summary>
     internal async ValueTask ExpireAsync()

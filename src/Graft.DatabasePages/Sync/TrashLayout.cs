@@ -20,7 +20,10 @@ internal sealed class TrashLayout(ITreeReader tree, bool isUndecided)
     internal bool? IsDirectory(TreePath path) => Find(path)?.IsDirectory;
 
     /// <summary>Deletes entries and renames directories, all at once. Call this first.</summary>
-    internal void Follow(HashSet<TreePath> removed, Dictionary<TreePath, TreePath> renamed)
+    /// <param name="removed">The entries to delete.</param>
+    /// <param name="renamed">The new paths of entries.</param>
+    /// <param name="isOlder">Whether a moved file gets the spare name in a conflict, not the present one.</param>
+    internal void Follow(HashSet<TreePath> removed, Dictionary<TreePath, TreePath> renamed, bool isOlder = false)
     {
         List<(TreePath Parking, TreePath From, TreePath To)> parked = [];
         foreach (TreePath path in removed.Union(renamed.Keys).OrderByDescending(static each => each.Bytes.Length))
@@ -40,7 +43,18 @@ internal sealed class TrashLayout(ITreeReader tree, bool isUndecided)
         foreach ((TreePath parking, TreePath from, TreePath to) in parked.OrderBy(static each => each.To.Bytes.Length))
         {
             AddDirectory(to.Parent, from.Parent);
-            Merge(parking, to);
+            Merge(parking, to, isOlder);
+        }
+    }
+
+    /// <summary>Gives a file a spare name, unless it has left the path.</summary>
+    /// <param name="path">The file's path after the planned operations.</param>
+    /// <param name="original">The file's path in the present trash.</param>
+    internal void MoveAside(TreePath path, TreePath original)
+    {
+        if (Find(path)?.Stored == Trash.PathOf(original))
+        {
+            MoveFileAside(path);
         }
     }
 
@@ -120,9 +134,9 @@ internal sealed class TrashLayout(ITreeReader tree, bool isUndecided)
         Trash.PathOf(to).Bytes.Length <= stored.Bytes.Length
         || (CheckLength(to) && tree.List(stored).All(child => Fits(stored.Child(child.Name), to.Child(child.Name))));
 
-    private void Merge(TreePath from, TreePath to)
+    private void Merge(TreePath from, TreePath to, bool isOlder)
     {
-        if (IsDirectory(to) != true)
+        if (IsDirectory(to) is null || (IsDirectory(to) == false && (!isOlder || IsDirectory(from) == true)))
         {
             MoveFileAside(to);
             Move(from, to);
@@ -131,7 +145,7 @@ internal sealed class TrashLayout(ITreeReader tree, bool isUndecided)
         {
             foreach ((byte[] name, _) in tree.List(stored).Where(each => Find(from.Child(each.Name)) is not null))
             {
-                Merge(from.Child(name), to.Child(name));
+                Merge(from.Child(name), to.Child(name), isOlder);
             }
 
             Delete(from);

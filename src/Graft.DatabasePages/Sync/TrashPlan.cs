@@ -10,12 +10,19 @@ internal sealed class TrashPlan
     private readonly ITreeReader _tree;
     private readonly TreeDraft _draft;
     private readonly ChangeTracker _tracker;
+    private readonly EntryInodes _inodes;
     private readonly Trash _trash;
     private readonly bool _keepsEntries;
     private readonly bool _delays;
 
-    // The paths whose entries in the trash are deleted.
+    // The published paths of the inode numbers that the draft's files have.
+    private readonly Lazy<HashSet<TreePath?>> _seen;
+
+    // The paths of the trash that the application has used again. Each entry is deleted, becomes ambiguous, or gets a
+    // spare name.
     private readonly HashSet<TreePath> _removed = [];
+    private readonly HashSet<TreePath> _doubted = [];
+    private readonly HashSet<TreePath> _reused = [];
 
     // The entries that need no deletion, and the directories that contain delayed ones.
     private readonly HashSet<TreePath> _handled = [];
@@ -24,11 +31,22 @@ internal sealed class TrashPlan
     /// <param name="context">The directories.</param>
     /// <param name="draft">The next state of the tree.</param>
     /// <param name="tracker">The tracker.</param>
+    /// <param name="inodes">The inodes of the tree's entries.</param>
     /// <param name="trash">The trash.</param>
     /// <param name="wasRefused">Whether the cluster may be full, so that final deletions must bypass the trash.</param>
-    internal TrashPlan(SyncContext context, TreeDraft draft, ChangeTracker tracker, Trash trash, bool wasRefused)
+    internal TrashPlan(
+        SyncContext context,
+        TreeDraft draft,
+        ChangeTracker tracker,
+        EntryInodes inodes,
+        Trash trash,
+        bool wasRefused
+    )
     {
-        (_tree, _draft, _tracker, _trash) = (context.Tree, draft, tracker, trash);
+        (_tree, _draft, _tracker, _inodes, _trash) = (context.Tree, draft, tracker, inodes, trash);
+        _seen = new(() =>
+            [.. from node in draft.Top.Walk() where node.File is not null select inodes.Find(node.Status.Inode)]
+        );
         bool isUndecided = trash.IsUndecided;
         (_keepsEntries, _delays) = (isUndecided || !wasRefused, context.HasOldMembers());
         Layout = new TrashLayout(_tree, isUndecided);
@@ -38,6 +56,9 @@ internal sealed class TrashPlan
 
     /// <summary>The moves from the roots to the trash.</summary>
     internal List<PlannedOperation> Moves { get; } = [];
+
+    /// <summary>The moves to <see cref="Trash.Ambiguous"/> that must share a log entry with the new contents.</summary>
+    internal List<PlannedOperation> Displacements { get; } = [];
 
     /// <summary>The deletions, which follow the moves to <see cref="Trash.Ambiguous"/> in this list.</summary>
     internal List<PlannedOperation> Deletions { get; } = [];
@@ -63,12 +84,9 @@ internal sealed class TrashPlan
 
     private NameHistory History => _tracker.Removals.History;
 
-    /// <summary>Returns whether a file was renamed and then lost, so that a new file must not overwrite it.</summary>
-    /// <remarks>Outside renames don't count, because an editor renames a file to a backup while saving it.</remarks>
+    /// <summary>Returns whether a file may have been renamed and lost, so that no file may overwrite it.</summary>
     internal bool KeepsRenamed(TreePath file) =>
-        History.Find(file, isDirectory: false)
-            is { IsRenamed: true, IsRenamedOnlyFromOutside: false, IsReplaced: false } fate
-        && fate.FindFileRemover(HasFile) == Remover.Outside;
+        JudgeFile(file, LocateFile(file), Remover.Outside) is (not Remover.Application, IsRenamed: true);
 
     /// <param name="removed">The entries that leave their roots, with everything that remains inside them.</param>
     /// <param name="moved">The nodes that have moved.</param>
@@ -76,13 +94,14 @@ internal sealed class TrashPlan
     internal void Plan(List<RemovedEntry> removed, DraftNode[] moved)
     {
         List<Kept> trashed = [];
-        List<Kept> ambiguous = [];
+        List<(Kept Entry, List<PlannedOperation> Operations)> ambiguous = [];
         foreach ((TreePath path, TreeEntry entry, DraftNode node, bool isOverwritten) in removed)
         {
-            List<Kept> kept = [];
-            Collect(path, entry, Remover.Outside, kept, isOverwritten ? [] : ambiguous);
+            (List<Kept> kept, List<Kept> doubted) = ([], []);
+            Collect(path, entry, Remover.Outside, kept, doubted);
+            ambiguous.AddRange(doubted.Select(each => (each, isOverwritten ? Displacements : Deletions)));
             KeptEntries += kept.Sum(static each => each.Count ?? 0);
-            MustMoveFirst |= isOverwritten && kept.Count > 0;
+            MustMoveFirst |= isOverwritten && kept.Count + doubted.Count > 0;
             if (_delays && node.Status.Kind == LocalKind.Missing && kept.RemoveAll(TryDelay) > 0)
             {
                 Delayed.Add(node.Path);
@@ -109,39 +128,54 @@ internal sealed class TrashPlan
             PlanMove(kept.Path, kept.Last, kept.IsDirectory);
         }
 
-        ambiguous.ForEach(PlanAmbiguous);
+        ambiguous.ForEach(each => PlanAmbiguous(each.Entry, each.Operations));
         foreach (RemovedEntry each in removed.Where(static each => !each.IsOverwritten))
         {
             PlanDeletion(each.Path);
         }
     }
 
-    // Finds what must be kept of an entry. Returns the number of entries if they can all move together.
-    private int? Collect(TreePath path, TreeEntry entry, Remover ofParent, List<Kept> kept, List<Kept> ambiguous)
+    // Finds what must be kept of an entry. A directory moves together with its contents if they all share its fate.
+    private void Collect(TreePath path, TreeEntry entry, Remover ofParent, List<Kept> kept, List<Kept> ambiguous)
     {
         // A renamed file returns under its published name, because the tree may lack the writes before the rename.
         bool isDirectory = entry.Kind == TreeEntryKind.Directory;
-        TreePath last = isDirectory ? Locate(path) : Locate(path.Parent).Child(path.Name.Span);
-        Remover remover = FindRemover(path, last, isDirectory, ofParent);
+        TreePath last = isDirectory ? Locate(path) : LocateFile(path);
+        (Remover remover, bool isRenamed) = isDirectory
+            ? (FindRemover(History.Find(path, isDirectory), path, last, isDirectory, ofParent), false)
+            : JudgeFile(path, last, ofParent);
+        bool isNeeded = isRenamed || !HasSuccessor(last, isDirectory);
+        if (isRenamed && remover != Remover.Application)
+        {
+            _trash.Renamed.Add(entry);
+        }
+
+        if (!isDirectory)
+        {
+            _trash.Ambiguous.Supersede(path);
+        }
+
         if (remover != Remover.Outside && Layout.IsDirectory(path) == isDirectory)
         {
-            RemoveFromTrash(path, remover);
+            RemoveFromTrash(path, isDirectory ? remover : Remover.Application);
         }
 
         bool isKept =
             remover == Remover.Outside
             && _keepsEntries
             && entry.Kind != TreeEntryKind.Database
-            && (!HasSuccessor(last, isDirectory) || (!isDirectory && KeepsRenamed(path)))
+            && isNeeded
             && !_tracker.Databases.Owns(path)
             && (last == path || !_tracker.IsIgnored(last, isDirectory))
             && Layout.CheckLength(last);
         (int first, int firstAmbiguous) = (kept.Count, ambiguous.Count);
         int? count = isKept ? 1 : null;
+        int? ambiguousCount = remover == Remover.Hidden && (isDirectory || isNeeded) ? 1 : null;
         foreach ((TreePath Path, TreeEntry Entry) child in ListRemaining(path))
         {
-            int? inside = Collect(child.Path, child.Entry, remover, kept, ambiguous);
-            count += inside is not null && kept[^1].Last == last.Child(child.Path.Name.Span) ? inside : null;
+            Collect(child.Path, child.Entry, remover, kept, ambiguous);
+            count += CountInPlace(kept, child.Path);
+            ambiguousCount += CountInPlace(ambiguous, child.Path);
         }
 
         if (isKept)
@@ -150,26 +184,67 @@ internal sealed class TrashPlan
             kept.Add(new Kept(path, last, isDirectory, count));
         }
         else if (
-            remover == Remover.Hidden
+            (ambiguousCount is not null || ambiguous.Count > firstAmbiguous)
             && _keepsEntries
-            // A directory whose contents a failover restores must return with them.
-            && kept.Count == first
-            && (isDirectory || !HasSuccessor(last, isDirectory))
-            && CountMovable(path, entry) is { } movable
+            && entry.Kind != TreeEntryKind.Database
+            && !_tracker.Databases.Owns(path)
+            && path.Bytes.Length <= TreePath.BytesMax - AmbiguousDeletions.PrefixBytesMax
         )
         {
-            ambiguous.RemoveRange(firstAmbiguous, ambiguous.Count - firstAmbiguous);
-            ambiguous.Add(new Kept(path, last, isDirectory, movable));
+            ambiguous.RemoveRange(firstAmbiguous, ambiguousCount is null ? 0 : ambiguous.Count - firstAmbiguous);
+            ambiguous.Add(new Kept(path, last, isDirectory, ambiguousCount));
         }
 
-        return count;
+        int? CountInPlace(List<Kept> list, TreePath child) =>
+            list is [.., var latest] && latest.Path == child && latest.Last == last.Child(child.Name.Span)
+                ? latest.Count
+                : null;
     }
 
-    private Remover FindRemover(TreePath path, TreePath last, bool isDirectory, Remover ofParent) =>
-        History.Find(path, isDirectory) switch
+    // A file is ambiguous if the hints and events fit both an outside deletion and its removal by the application.
+    private (Remover Remover, bool IsRenamed) JudgeFile(TreePath path, TreePath last, Remover ofParent)
+    {
+        EntryFate fate = History.Find(path, isDirectory: false);
+        bool isGuessed = fate.IsGuessed && History.MayHaveLosses;
+        bool isRenamed = isGuessed || fate.IsTargetUnknown || (fate.IsRenamed && fate.Path != last);
+
+        // A file that the application has deleted stands in for its replacement only at its own path.
+        Remover remover =
+            fate.IsUnlinked && isRenamed
+                ? Remover.Application
+                : FindRemover(fate, path, last, isDirectory: false, ofParent);
+        bool isAmbiguous = remover switch
+        {
+            Remover.Application => isGuessed || MayHaveMissedTarget(),
+            Remover.Outside => fate.MayBeRemoved || MayExist() || (isRenamed && LooksSaved()),
+            _ => true,
+        };
+        return (isAmbiguous ? Remover.Hidden : remover, isRenamed);
+
+        // The rename may have failed because the file was gone.
+        bool MayHaveMissedTarget() =>
+            fate is { Remover: null, MayHaveFailed: true, IsReplaced: false }
+            && !_tracker.IsIgnored(fate.Path, isDirectory: false);
+
+        bool MayExist() =>
+            (fate.OtherPath is { } other && HasFile(other))
+            || (fate.IsTargetUnknown && _seen.Value.Contains(path))
+            || (
+                !fate.IsConfirmed
+                && FindNode(last) is { File: not null } node
+                && _inodes.Find(node.Status.Inode) == path
+            );
+
+        // An editor renames a file to a backup, writes the new version and deletes the backup.
+        bool LooksSaved() =>
+            (fate.IsReplaced || fate.IsRenamedOnlyFromOutside) && HasSuccessor(last, isDirectory: false);
+    }
+
+    private Remover FindRemover(EntryFate fate, TreePath path, TreePath last, bool isDirectory, Remover ofParent) =>
+        fate switch
         {
             { Remover: { } remover } => remover,
-            { IsRenamed: true } fate when !isDirectory => fate.FindFileRemover(HasFile),
+            { IsRenamed: true } when !isDirectory => fate.FindFileRemover(HasFile),
             { IsRenamed: true } => _tracker.IsIgnored(last, isDirectory) ? Remover.Application : Remover.Outside,
             _ => ofParent == Remover.Application || _trash.IsReleased(path) ? Remover.Application : Remover.Outside,
         };
@@ -177,27 +252,34 @@ internal sealed class TrashPlan
     private bool HasFile(TreePath path) =>
         HasSuccessor(path, isDirectory: false) || _tracker.IsIgnored(path, isDirectory: false);
 
-    // Returns the number of entries at and below a path, or null if the trash can't hold them all.
-    private int? CountMovable(TreePath path, TreeEntry entry) =>
-        entry.Kind == TreeEntryKind.Database
-        || _tracker.Databases.Owns(path)
-        || path.Bytes.Length > TreePath.BytesMax - AmbiguousDeletions.PrefixBytesMax
-            ? null
-            : ListRemaining(path).Aggregate((int?)1, (count, child) => count + CountMovable(child.Path, child.Entry));
-
-    // The hidden removal of a directory doesn't explain what outside processes have deleted from it before.
+    // The removal of a directory doesn't explain what outside processes have deleted from it before.
     private void RemoveFromTrash(TreePath path, Remover remover)
     {
-        if (remover != Remover.Hidden || _tree.List(Trash.PathOf(path)).Count == 0)
+        bool hasContents = _tree.List(Trash.PathOf(path)).Count > 0;
+        bool isDoubted = Layout.IsDirectory(path) == true ? hasContents : remover == Remover.Hidden;
+        if (!hasContents || remover != Remover.Hidden)
         {
-            _removed.Add(path);
+            (
+                _trash.Renamed.Contains(path) ? _reused
+                : isDoubted && _keepsEntries ? _doubted
+                : _removed
+            ).Add(path);
         }
     }
 
     // A file that exists again keeps its new contents. It may also be the same file, in a renamed directory.
     private bool HasSuccessor(TreePath last, bool isDirectory) =>
-        FindNode(last) is { Status.Kind: not LocalKind.Missing and var kind }
-        && (kind == LocalKind.Directory) == isDirectory;
+        FindNode(last) is { } node
+            ? node.Status.Kind != LocalKind.Missing && (node.Status.Kind == LocalKind.Directory) == isDirectory
+            : FindOrigin(last) is { } origin
+                && _tree.TryFind(origin, out TreeEntry entry)
+                && (entry.Kind == TreeEntryKind.Directory) == isDirectory;
+
+    // Returns the path in the present tree of the entry that the draft has or inherits at a path.
+    private TreePath? FindOrigin(TreePath path) =>
+        FindNode(path) is { } node ? node.Origin
+        : FindOrigin(path.Parent)?.Child(path.Name.Span) is { } origin && _draft.FindByOrigin(origin) is null ? origin
+        : null;
 
     private bool TryDelay(Kept kept)
     {
@@ -237,10 +319,11 @@ internal sealed class TrashPlan
             EntryFate fate = History.Find(path, isDirectory);
             if (fate.Remover is not null || (fate.IsRenamed && !isDirectory))
             {
-                RemoveFromTrash(path, fate.Remover ?? Remover.Application);
+                bool isCertain = !fate.IsGuessed && (fate.Remover is not null || fate.IsConfirmed);
+                RemoveFromTrash(path, isCertain ? fate.Remover ?? Remover.Application : Remover.Hidden);
             }
 
-            if (isDirectory && fate.IsRenamed && !_removed.Contains(path))
+            if (isDirectory && fate.IsRenamed && !_removed.Contains(path) && !_doubted.Contains(path))
             {
                 directories.Add(path);
             }
@@ -249,17 +332,39 @@ internal sealed class TrashPlan
         var renamed = directories
             .Where(path => Layout.IsDirectory(path) == true)
             .ToDictionary(static path => path, Locate);
+        foreach (TreePath path in _doubted.Except(_removed).Where(path => !renamed.ContainsKey(path)))
+        {
+            renamed[path] = _trash.Ambiguous.Reserve(
+                Layout.IsDirectory(path) == true ? Locate(path) : LocateFile(path)
+            );
+        }
+
         Layout.Follow(_removed, renamed);
+        foreach (TreePath path in _trash.Renamed.List())
+        {
+            TreePath last = LocateFile(path);
+            if (_reused.Contains(path) || HasSuccessor(last, isDirectory: false))
+            {
+                Layout.MoveAside(last, path);
+            }
+        }
     }
 
-    private void PlanAmbiguous(Kept kept)
+    private void PlanAmbiguous(Kept kept, List<PlannedOperation> operations)
     {
         TreePath place = _trash.Ambiguous.Reserve(kept.Last);
         Layout.AddDirectory(place.Parent, default);
-        Deletions.Add(new(kept.Path, batch => batch.TryAddMove(kept.Path, Trash.PathOf(place))));
-        _handled.Add(kept.Path);
-        KeptEntries += kept.Count!.Value;
         KeptAmbiguous++;
+        if (kept.Count is not { } count)
+        {
+            // An empty directory keeps the attributes.
+            Layout.AddDirectory(place, kept.Path);
+            return;
+        }
+
+        operations.Add(new(kept.Path, batch => batch.TryAddMove(kept.Path, Trash.PathOf(place))));
+        _handled.Add(kept.Path);
+        KeptEntries += count;
     }
 
     private void PlanMove(TreePath path, TreePath last, bool isDirectory)
@@ -302,6 +407,8 @@ internal sealed class TrashPlan
         NameHistory.Trace(directory, each =>
             _draft.FindByOrigin(each) is { Status.Kind: LocalKind.Directory } node ? node.Path : History.Locate(each)
         );
+
+    private TreePath LocateFile(TreePath file) => Locate(file.Parent).Child(file.Name.Span);
 
     private DraftNode? FindNode(TreePath path) => path.IsEmpty ? _draft.Top : FindNode(path.Parent)?.Find(path);
 

@@ -24,13 +24,8 @@ internal abstract class TreeReader : ITreeReader
     public TreePath? FindPath(int id, ulong version)
     {
         TreeView view = View;
-        return
-            id < view.Nodes.Count
-            && view.Nodes[id] is { } node
-            && node.Version == version
-            && view.PathOf(node) is var path
-            && path.Root != TreePath.Trash
-            ? path
+        return id < view.Nodes.Count && view.Nodes[id] is { } node && node.Version == version
+            ? view.PathOf(node)
             : null;
     }
 

@@ -212,7 +212,7 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
             body.Write(name);
         }
 
-        SendBody(SupervisorMessage.Hello, run, body.ToArray());
+        SendBody(SupervisorMessage.Hello, run, body.ToArray(), MessageHeader.Yes);
     }
 
     /// <summary>Sends a line for the node's log. It is dropped if the node has stopped reading.</summary>
@@ -297,13 +297,13 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         }
     }
 
-    private bool SendBody(SupervisorMessage kind, ulong number, ReadOnlySpan<byte> content)
+    private bool SendBody(SupervisorMessage kind, ulong number, ReadOnlySpan<byte> content, ushort flags = 0)
     {
         bool isReserved = TryReserve(content.Length, out Span<byte> body);
         if (isReserved)
         {
             content.CopyTo(body);
-            Send(new MessageHeader(content.Length, (byte)kind, 0, 0, number));
+            Send(new MessageHeader(content.Length, (byte)kind, 0, flags, number));
         }
 
         return isReserved;

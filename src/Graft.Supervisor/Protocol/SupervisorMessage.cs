@@ -5,6 +5,9 @@ namespace Graft.Supervisor;
 /// </summary>
 internal enum SupervisorMessage : byte
 {
+    /// <summary>
+    /// Its flag means that the supervisor sends <see cref="HintKind.RenamingFileTo"/>. Older nodes ignore the flag.
+    /// </summary>
     Hello = 1,
     Pages = 2,
     Dropped = 3,

@@ -13,6 +13,7 @@ public sealed partial class DirectorySyncTests
     {
         (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
         await CommitAsync();
+        _sync.Add(FileHint.OmittingTargets, 0, default);
         if (call is "exchanged")
         {
             _files.Exchange(a, b)();
@@ -40,6 +41,7 @@ public sealed partial class DirectorySyncTests
     {
         ModelInode file = Write(_files.Root, [1], "a");
         await CommitAsync();
+        _sync.Add(FileHint.OmittingTargets, 0, default);
 
         SendHint(FileHint.Removing, isLate ? [] : ["r/a"]);
         _files.Rename(file, _files.Root, "b");

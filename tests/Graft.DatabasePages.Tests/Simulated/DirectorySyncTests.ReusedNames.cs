@@ -1,5 +1,6 @@
 using Graft.Consensus;
 using Graft.Swarm;
+using Graft.Testing;
 
 namespace Graft.DatabasePages.Tests.Simulated;
 
@@ -8,6 +9,8 @@ public sealed partial class DirectorySyncTests
 {
     public static MatrixTheoryData<string, bool, bool> NameReuses =>
         new(["created", "renamed onto", "deleted", "renamed", "intermediate"], [false, true], [false, true]);
+
+    public static TheoryData<int> CallSeeds => [.. Enumerable.Range(0, TestTier.Size(8, 2000, 30_000))];
 
     [Theory]
     [MemberData(nameof(NameReuses))]
@@ -156,20 +159,39 @@ public sealed partial class DirectorySyncTests
     }
 
     [Theory]
+    [InlineData(72)]
+    [InlineData(575)]
+    [InlineData(638)]
+    [InlineData(884)]
+    [InlineData(1653)]
     [InlineData(1770)]
     [InlineData(1809)]
     [InlineData(2490)]
     [InlineData(3692)]
     [InlineData(4702)]
-    [MemberData(nameof(WipeSeeds))]
-    public async Task A_failover_undoes_exactly_the_outside_deletions_among_all_kinds_of_calls(int seed)
+    [InlineData(5567)]
+    [InlineData(8283)]
+    [InlineData(10935)]
+    [InlineData(11109)]
+    [InlineData(11201)]
+    [InlineData(14709)]
+    [InlineData(14973)]
+    [InlineData(19568)]
+    [InlineData(23128)]
+    [MemberData(nameof(CallSeeds))]
+    public async Task A_restoration_undoes_exactly_the_outside_deletions_among_all_kinds_of_calls(int seed)
     {
         var random = new SeededRandom((ulong)seed);
-        var model = new RestorationModel(_files);
         (bool overflows, bool hasLateHints) = (seed % 2 == 0, seed % 3 == 0);
         Queue<(FileHint Hint, string Path)> hints = [];
         bool hasRareCalls = seed % 7 < 3;
-        HashSet<string> renamedWithoutTarget = [];
+        bool isOldSupervisor = hasRareCalls && seed % 5 < 2;
+        var model = new RestorationModel(_files, isOldSupervisor);
+        if (isOldSupervisor)
+        {
+            _sync.Add(FileHint.OmittingTargets, 0, default);
+        }
+
         List<string> steps = [];
         int calls = 0;
         _files.Interleave = _ => Assert.InRange(++calls, 1, 1_000_000);
@@ -186,7 +208,7 @@ public sealed partial class DirectorySyncTests
                 && (taken is null || (taken.Kind == any.Kind && taken.Children.Count == 0));
             bool isHidden = random.Next(0, 3) < seed / 6 % 5;
             string target = $"{parent.Path}/{name}";
-            switch (random.Next(0, hasRareCalls ? 23 : 19))
+            switch (random.Next(0, hasRareCalls ? 26 : 19))
             {
                 case 0 when taken is null:
                     steps.Add($"mkdir {target}");
@@ -204,7 +226,7 @@ public sealed partial class DirectorySyncTests
                     break;
                 case 15 or 16 when any != _files.Root:
                     steps.Add($"wipe {any.Path}");
-                    model.OnOutsideDeletion(any);
+                    model.OnOutsideDeletion(any, isDuringHiddenCall: false);
                     Array.ForEach([.. any.Walk().Reverse()], _files.Delete);
                     break;
                 case 17 when overflows && step % 2 == 0:
@@ -218,16 +240,28 @@ public sealed partial class DirectorySyncTests
                     SendHints();
                     break;
                 case 20 or 21 when any.Kind == LocalKind.File:
-                    await ExchangeAsync(any, Pick([.. any.Parent!.Children.Values]), isOldSupervisor: step % 3 == 0);
+                    await ExchangeAsync(any, Pick([.. any.Parent!.Children.Values]), isHidden);
                     break;
                 case 22 when any.Kind == LocalKind.File:
                     steps.Add($"exclude {any.Path}");
-                    model.OnCall(any, null, isHidden: false, mayLackEvent: _sync.IsScanPending());
+                    model.OnCall(any, null, Remover.Application, mayLackEvent: _sync.IsScanPending());
                     Announce((FileHint.Removing, any.Path));
                     _files.Rename(any, _files.Root, "cache");
                     _files.Delete(any);
                     break;
-                case >= 20 when any.Kind == LocalKind.Directory && any != _files.Root:
+                case 23 when any.Kind == LocalKind.File:
+                    await WaitForHiddenCallAsync();
+                    steps.Add($"wipe during hidden call {any.Path}");
+                    model.OnOutsideDeletion(any, isDuringHiddenCall: true);
+                    DeleteHidden(any);
+                    break;
+                case 24 or 25 when any.Kind == LocalKind.File && canMove && !_sync.IsScanPending():
+                    SendHints();
+                    steps.Add($"outside mv {any.Path} {target}");
+                    model.OnCall(any, target, Remover.Outside, mayLackEvent: false);
+                    _files.Rename(any, parent, name);
+                    break;
+                case >= 20 and < 23 when any.Kind == LocalKind.Directory && any != _files.Root:
                     steps.Add($"failed move out {any.Path}");
                     Announce((FileHint.Removing, any.Path), (FileHint.RemovingDirectory, any.Path));
                     Announce((FileHint.RenameFailed, any.Path));
@@ -239,7 +273,9 @@ public sealed partial class DirectorySyncTests
 
         await PublishAsync();
 
-        string? violation = model.Check(await RestoreContentsAsync());
+        string? violation = model.Check(ListFailoverContents(), isWipe: false);
+        await _sync.Trash.IncludeAmbiguousAsync();
+        violation ??= model.Check(await RestoreContentsAsync(), isWipe: true);
         Assert.True(violation is null, $"{violation} after {string.Join("; ", steps)}");
 
         T Pick<T>(T[] items) => items[random.Next(0, items.Length - 1)];
@@ -247,15 +283,14 @@ public sealed partial class DirectorySyncTests
         async Task CallAsync(ModelInode inode, string? target, bool isHidden, Action call)
         {
             bool isDirectory = inode.Kind == LocalKind.Directory;
-            if (isHidden)
-            {
-                // The supervisor holds a hidden call until the node has read the earlier hints and added its watches.
-                SendHints();
-                await (_sync.IsScanPending() ? PublishAsync() : Task.CompletedTask);
-            }
-
+            await (isHidden ? WaitForHiddenCallAsync() : Task.CompletedTask);
             steps.Add($"{(isHidden ? "hidden " : "")}{(target is null ? "rm" : "mv")} {inode.Path} {target}");
-            model.OnCall(inode, target, isHidden, mayLackEvent: _sync.IsScanPending());
+            model.OnCall(
+                inode,
+                target,
+                isHidden ? Remover.Hidden : Remover.Application,
+                mayLackEvent: _sync.IsScanPending()
+            );
             if (isHidden)
             {
                 HiddenCalls removal = isDirectory ? HiddenCalls.RemoveDirectory : HiddenCalls.Unlink;
@@ -269,7 +304,7 @@ public sealed partial class DirectorySyncTests
                 hints.Enqueue((FileHint.RemovingDirectory, inode.Path));
             }
 
-            if (target is not null && (isDirectory || !OmitsTarget(inode)))
+            if (target is not null && (isDirectory || !isOldSupervisor))
             {
                 hints.Enqueue((isDirectory ? FileHint.RenamingTo : FileHint.RenamingFileTo, target));
             }
@@ -278,30 +313,32 @@ public sealed partial class DirectorySyncTests
             call();
         }
 
-        // The supervisor of 0.5.0 sends no target for a file, so only an event that fits no other hint can show it.
-        bool OmitsTarget(ModelInode file)
+        // The supervisor holds a hidden call until the node has read the earlier hints and added its watches.
+        Task WaitForHiddenCallAsync()
         {
-            bool omits = hasRareCalls && seed % 5 < 3 && !_sync.IsScanPending() && renamedWithoutTarget.Add(file.Path);
-            steps[^1] += omits ? " (no target)" : "";
-            return omits;
+            SendHints();
+            return _sync.IsScanPending() ? PublishAsync() : Task.CompletedTask;
         }
 
-        async Task ExchangeAsync(ModelInode one, ModelInode other, bool isOldSupervisor)
+        async Task ExchangeAsync(ModelInode one, ModelInode other, bool isHidden)
         {
             if (other == one || other.Kind != LocalKind.File)
             {
                 return;
             }
 
-            steps.Add($"{(isOldSupervisor ? "old " : "")}exchange {one.Path} {other.Path}");
-            model.OnCall(one, other.Path, isHidden: false, _sync.IsScanPending(), isExchange: true);
-            model.OnCall(other, one.Path, isHidden: false, _sync.IsScanPending(), isExchange: true);
+            await (isHidden ? WaitForHiddenCallAsync() : Task.CompletedTask);
+            steps.Add($"{(isHidden ? "hidden " : "")}exchange {one.Path} {other.Path}");
+            model.OnExchange(one, other, isHidden ? Remover.Hidden : Remover.Application);
+            if (isHidden)
+            {
+                DuringHidden(HiddenCalls.Rename, () => _files.Exchange(one, other)());
+                return;
+            }
+
             Announce((FileHint.Removing, one.Path), (FileHint.Removing, other.Path));
             Announce(isOldSupervisor ? [] : [(FileHint.Exchanging, other.Path)]);
             _files.Exchange(one, other)();
-
-            // Without its own hint, an exchange looks like a rename and its reversal until it is published.
-            await (isOldSupervisor ? PublishAsync() : Task.CompletedTask);
         }
 
         void Announce(params (FileHint Hint, string Path)[] added)
@@ -326,9 +363,25 @@ public sealed partial class DirectorySyncTests
         {
             SendHints();
             steps.Add("publish");
-            model.OnPublished();
-            renamedWithoutTarget.Clear();
+            model.OnPublished(mayLackEvents: _sync.IsScanPending());
             return CommitAsync();
         }
     }
+
+    // Leaves the trash in place, so that a wipe can follow.
+    private byte[] ListFailoverContents() =>
+        [
+            .. Trash
+                .ListRestorable(_log.Machine.Tree)
+                .Select(static each => each.Stored)
+                .Append(TreePath.Of("r"))
+                .SelectMany(ReadAll)
+                .Order(),
+        ];
+
+    private IEnumerable<byte> ReadAll(TreePath path) =>
+        _log
+            .Machine.Tree.List(path)
+            .SelectMany(each => ReadAll(path.Child(each.Name)))
+            .Concat(_log.Read(path.ToString()) ?? []);
 }

@@ -75,6 +75,7 @@ public sealed class HintTests : IDisposable
 
         Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
 
+        Assert.Equal(MessageHeader.Yes, node.HelloFlags);
         Assert.Equal(
             ["Removing site/a", "RenamingFileTo site/b", "Removing site/b"],
             node.Hints.Select(static hint => $"{hint.Kind} {hint.Path}")

@@ -150,6 +150,8 @@ internal sealed class NodeDouble : IDisposable
 
     internal IReadOnlyList<(Finding What, string Text)> Found { get; private set; } = [];
 
+    internal ushort HelloFlags { get; private set; }
+
     /// <summary>Whether the supervisor has reported that all processes of the run have exited.</summary>
     internal bool HasEnded { get; private set; }
 
@@ -392,6 +394,7 @@ internal sealed class NodeDouble : IDisposable
         switch ((SupervisorMessage)message.Kind)
         {
             case SupervisorMessage.Hello:
+                HelloFlags = message.Flags;
                 ReadPageSizes(body);
                 break;
             case SupervisorMessage.Database:

@@ -1,0 +1,205 @@
+using Graft.Swarm;
+
+namespace Graft.DatabasePages.Tests.Simulated;
+
+// Stored copies that an outside deletion needs, although the application seems to have superseded them.
+public sealed partial class DirectorySyncTests
+{
+    public static MatrixTheoryData<string, bool> LaterReuses =>
+        new(["created", "deleted", "wiped", "renamed"], [false, true]);
+
+    [Theory]
+    [MemberData(nameof(LaterReuses))]
+    public async Task A_renamed_file_returns_although_its_name_is_reused_after_the_publication(
+        string reuse,
+        bool isOutsideRename
+    )
+    {
+        ModelInode file = Write(_files.Root, [1], "a");
+        await CommitAsync();
+        SendHint(FileHint.Removing, isOutsideRename ? [] : ["r/a"]);
+        SendHint(FileHint.RenamingFileTo, isOutsideRename ? [] : ["r/b"]);
+        _files.Rename(file, _files.Root, "b");
+        _files.Delete(file);
+        await CommitAsync();
+
+        ModelInode next = Write(_files.Root, [2], "a");
+        await (reuse is "wiped" ? CommitAsync() : Task.CompletedTask);
+        Action<ModelInode>? change = reuse switch
+        {
+            "deleted" => Delete,
+            "wiped" => _files.Delete,
+            "renamed" => inode => RenameAsApplication(inode, "c"),
+            _ => null,
+        };
+        change?.Invoke(next);
+        await CommitAsync();
+
+        Assert.Equal(reuse is "deleted" ? [1] : [1, 2], await RestoreContentsAsync());
+        Assert.Equal([1], _log.Read("r/a.restored")!);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(120)]
+    public async Task A_wipe_restores_a_file_that_an_outside_process_rotated_and_deleted(int otherDeletions)
+    {
+        ModelInode file = Write(_files.Root, [1], "a");
+        ModelInode[] others =
+        [
+            .. Enumerable.Range(0, otherDeletions).Select(n => Write(_files.Root, [], $"{n}".PadLeft(250))),
+        ];
+        await CommitAsync();
+
+        _files.Rename(file, _files.Root, "b");
+        Write(_files.Root, [2], "a");
+        Array.ForEach([file, .. others], _files.Delete);
+        await CommitAsync();
+
+        Assert.Equal([2], ListFailoverContents());
+        Assert.Equal("r/a=2 r/a.restored=1", await UndoWipeAsync());
+    }
+
+    // The node observes the same if the rename has failed, and the application has then changed or deleted the file.
+    [Theory]
+    [InlineData(false, "r/a=2 r/a.restored=1")]
+    [InlineData(true, "r/a=1")]
+    public async Task A_wipe_restores_a_file_whose_rename_seems_to_have_failed(bool isDeleted, string expected)
+    {
+        ModelInode file = Write(_files.Root, [1], "a");
+        await CommitAsync();
+        _files.Report(FileEventKind.Overflow, "");
+
+        RenameAsApplication(file, "b");
+        _files.Delete(file);
+        ModelInode next = Write(_files.Root, [2], "a");
+        Array.ForEach<ModelInode>(isDeleted ? [next] : [], Delete);
+        await CommitAsync();
+
+        Assert.Equal(file.Number, next.Number);
+        Assert.Equal(isDeleted ? [] : [2], ListFailoverContents());
+        Assert.Equal(expected, await UndoWipeAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_wipe_restores_a_file_whose_rename_failed_because_it_was_gone(bool isPublished)
+    {
+        (ModelInode file, _) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
+        await CommitAsync();
+        _files.Delete(file);
+        await (isPublished ? CommitAsync() : Task.CompletedTask);
+        _files.Report(FileEventKind.Overflow, "");
+
+        SendHint(FileHint.Removing, "r/a");
+        SendHint(FileHint.RenamingFileTo, "r/b");
+        await CommitAsync();
+
+        Assert.Equal("r/a=1 r/b=2", await UndoWipeAsync());
+    }
+
+    [Theory]
+    [InlineData("r/a", false)]
+    [InlineData("r/a", true)]
+    [InlineData("r/b", false)]
+    [InlineData("r/b", true)]
+    public async Task A_wipe_restores_a_file_whose_exchange_was_not_announced(string deleted, bool isHidden)
+    {
+        (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
+        await CommitAsync();
+
+        SendHint(FileHint.OmittingTargets, isHidden ? [] : [""]);
+        SendHint(FileHint.Removing, isHidden ? [] : ["r/a", "r/b"]);
+        DuringHidden(isHidden ? HiddenCalls.Rename : HiddenCalls.None, () => _files.Exchange(a, b)());
+        _files.Delete(_files.Find(deleted)!);
+        await CommitAsync();
+        await _sync.Trash.IncludeAmbiguousAsync();
+
+        Assert.Equal([1, 2], (await RestoreContentsAsync()).Distinct());
+    }
+
+    [Theory]
+    [InlineData(false, "")]
+    [InlineData(true, "r/a=1")]
+    public async Task A_hint_without_a_target_or_an_event_is_ambiguous_only_under_an_old_supervisor(
+        bool isOld,
+        string expected
+    )
+    {
+        ModelInode file = Write(_files.Root, [1], "a");
+        await CommitAsync();
+        SendHint(FileHint.OmittingTargets, isOld ? [""] : []);
+        _files.Report(FileEventKind.Overflow, "");
+
+        Delete(file);
+        await CommitAsync();
+
+        Assert.Empty(ListFailoverContents());
+        Assert.Equal(expected, await UndoWipeAsync());
+    }
+
+    [Theory]
+    [InlineData("outside", "r/a=1")]
+    [InlineData("application", "")]
+    [InlineData("nobody", "r/a=3")]
+    public async Task A_file_that_is_saved_by_an_exchange_returns_with_its_stored_contents(
+        string remover,
+        string expected
+    )
+    {
+        ModelInode file = Write(_files.Root, [1], "a");
+        await CommitAsync();
+
+        for (byte version = 2; version <= 3; version++)
+        {
+            ModelInode next = Write(_files.Root, [version], "temporary");
+            SendHint(FileHint.Removing, "r/temporary", "r/a");
+            SendHint(FileHint.Exchanging, "r/a");
+            _files.Exchange(next, file)();
+            Delete(file);
+            file = next;
+        }
+
+        Array.ForEach<ModelInode>(remover is "outside" ? [file] : [], _files.Delete);
+        Array.ForEach<ModelInode>(remover is "application" ? [file] : [], Delete);
+        await CommitAsync();
+
+        Assert.Equal(expected.Length > 0 ? 1 : 0, ListFailoverContents().Length);
+        Assert.Equal(expected, await UndoWipeAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_wipe_restores_its_deletions_in_a_directory_that_the_application_removed(bool isPublished)
+    {
+        ModelInode directory = AddDirectory("d");
+        (ModelInode outside, ModelInode own) = (Write(directory, [1], "outside"), Write(directory, [2], "own"));
+        await CommitAsync();
+        _log.Machine.Tree.TryFind(TreePath.Of("r/d"), out TreeEntry before);
+
+        _files.Delete(outside);
+        await (isPublished ? CommitAsync() : Task.CompletedTask);
+        Array.ForEach([own, directory], Delete);
+        await CommitAsync();
+
+        Assert.Empty(ListFailoverContents());
+        Assert.Equal("r/d/outside=1", await UndoWipeAsync());
+        _log.Machine.Tree.TryFind(TreePath.Of("r/d"), out TreeEntry after);
+        Assert.Equal(before.Attributes.Mode, after.Attributes.Mode);
+    }
+
+    // Returns the files that aren't empty, with their first bytes.
+    private async Task<string> UndoWipeAsync()
+    {
+        await _sync.Trash.IncludeAmbiguousAsync();
+        return string.Join(
+            ' ',
+            from path in await RestoreTrashAsync()
+            let data = _log.Read(path)
+            where data is [_, ..]
+            select $"{path}={data[0]}"
+        );
+    }
+}
