@@ -40,9 +40,7 @@ internal sealed class DraftOrigins(
                 staged.Origin is not { } used
                 || (
                     draft.FindByOrigin(used) is null
-                    && (
-                        used == inherited ? !IsRenamedAway(used, path, status) : CanMove(used, path, isDirectory: false)
-                    )
+                    && (used == inherited ? !IsRenamedAway(used, path, status) : CanMove(used, path, status))
                 )
             );
         TreePath? origin = isReused ? staged!.Origin : Choose();
@@ -78,7 +76,7 @@ internal sealed class DraftOrigins(
                 && inodes.Find(status.Inode) is { } source
                 && FindLike(source, status) is not null
                 && HasLeft(draft.Locate(source))
-                && CanMove(source, path, status.Kind == LocalKind.Directory)
+                && CanMove(source, path, status)
                 && (status.Kind != LocalKind.Directory || IsWorthMoving(source, path))
                     ? source
                 : entry is not null && !draft.Moved.Contains(inherited!.Value) ? inherited
@@ -93,7 +91,7 @@ internal sealed class DraftOrigins(
     internal bool HasLostOrigin(DraftNode node) =>
         node.Origin is { } origin
         && IsRenamedAway(origin, node.Path, node.Status)
-        && !CanMove(origin, node.Path, node.Status.Kind == LocalKind.Directory);
+        && !CanMove(origin, node.Path, node.Status);
 
     // The entry that has the old path now must not overwrite the renamed one's contents, which the trash may need.
     private bool IsRenamedAway(TreePath origin, TreePath path, in LocalStatus status)
@@ -124,8 +122,9 @@ internal sealed class DraftOrigins(
             : null;
 
     // The trash needs the entry of an outside deletion, even if a new file has got its inode number.
-    private bool CanMove(TreePath source, TreePath path, bool isDirectory)
+    private bool CanMove(TreePath source, TreePath path, LocalStatus status)
     {
+        bool isDirectory = status.Kind == LocalKind.Directory;
         tracker.Refresh();
         if (!AllowsMoves || source.IsRoot || tracker.IsIgnored(source, isDirectory: false))
         {
@@ -137,21 +136,31 @@ internal sealed class DraftOrigins(
 
         // If no hint or event shows where an entry is, only its inode number identifies it. That suffices for a
         // directory, whose contents are checked separately, but a file may have been deleted and its number reused.
-        // The files of a directory that an outside process has renamed are the exception, to avoid sending them again.
+        // An outside rename of a directory ends the events inside it, so a timestamp must confirm the number there.
         bool IsAllowedBy(NameHistory history) =>
             history.Find(source, isDirectory) switch
             {
                 { IsGuessed: true } => !history.MayHaveLosses,
                 { Remover: { } remover } => remover == Remover.Application && !isDirectory,
-                var fate when isDirectory => fate.Path == path || fate.IsTargetUnknown || fate.IsInOutsideRename,
-                { IsTargetUnknown: true } => false,
-                { IsInOutsideRename: true } => true,
+                { IsTargetUnknown: true } => isDirectory,
+                { IsInOutsideRename: true } when IsSameInode(source, path, status) => true,
+                var fate when isDirectory => fate.Path == path,
                 { MayHaveFailed: true, IsReplaced: false } fate => fate.Path == path,
                 var fate => fate.Path == path || fate.FindFileRemover(Exists) == Remover.Application,
             };
 
         bool Exists(TreePath place) => place == path || context.Local.Stat(place).Kind == LocalKind.File;
     }
+
+    // A rename preserves the birth time. Without one, only an unmodified entry is recognized.
+    private bool IsSameInode(TreePath source, TreePath path, in LocalStatus status) =>
+        FindLike(source, status) is { } entry
+        && (
+            context.Local.ReadCreatedNs(path) is { } createdNs
+                ? inodes.Matches(entry, status.Inode, createdNs)
+                : entry.Attributes.ModifiedNs == status.Attributes.ModifiedNs
+                    && (status.Kind == LocalKind.Directory || entry.Size == status.Size)
+        );
 
     // A new directory often gets the inode number of a deleted one. The tree may refuse to move a database.
     private bool IsWorthMoving(TreePath source, TreePath directory)

@@ -184,7 +184,7 @@ internal sealed class DraftReader
             && _context.IsUnchanged(path, status, old)
         )
         {
-            _inodes.Add(old, status.Inode);
+            _inodes.Add(old, status);
         }
         else if (status.Kind == LocalKind.Link)
         {

@@ -6,13 +6,13 @@ namespace Graft.DatabasePages;
 /// <remarks>Inode numbers are reused, so a match alone never proves that the contents are equal.</remarks>
 internal sealed class EntryInodes(ITreeReader tree)
 {
-    private readonly List<(ulong Inode, ulong Version)> _byId = [];
+    private readonly List<(ulong Inode, ulong Version, long ChangedNs)> _byId = [];
     private readonly Dictionary<ulong, int> _ids = [];
 
     // The files of which only the reported ranges were compared.
     private readonly HashSet<int> _patched = [];
 
-    internal void Add(in TreeEntry entry, ulong inode, bool isPatched = false)
+    internal void Add(in TreeEntry entry, in LocalStatus status, bool isPatched = false)
     {
         while (_byId.Count <= entry.Id)
         {
@@ -24,13 +24,18 @@ internal sealed class EntryInodes(ITreeReader tree)
             _ids.Remove(_byId[entry.Id].Inode);
         }
 
-        (_byId[entry.Id], _ids[inode]) = ((inode, entry.Version), entry.Id);
+        (_byId[entry.Id], _ids[status.Inode]) = ((status.Inode, entry.Version, status.ChangedNs), entry.Id);
         _ = isPatched ? _patched.Add(entry.Id) : _patched.Remove(entry.Id);
     }
 
     /// <summary>Returns whether an entry was read from an inode with this number.</summary>
     internal bool Matches(in TreeEntry entry, ulong inode) =>
-        entry.Id < _byId.Count && _byId[entry.Id] == (inode, entry.Version);
+        entry.Id < _byId.Count && (_byId[entry.Id].Inode, _byId[entry.Id].Version) == (inode, entry.Version);
+
+    /// <summary>Returns whether an entry was read from this inode, not from an earlier one with its number.</summary>
+    /// <remarks>A later inode is born after the last status change of the earlier one.</remarks>
+    internal bool Matches(in TreeEntry entry, ulong inode, long createdNs) =>
+        Matches(entry, inode) && createdNs <= _byId[entry.Id].ChangedNs;
 
     internal TreePath? Find(ulong inode) => _ids.TryGetValue(inode, out int id) ? PathOf(id) : null;
 

@@ -322,7 +322,7 @@ internal sealed class SyncRound
             return;
         }
 
-        _inodes.Add(entry, node.Status.Inode, node.File is { IsPatched: true });
+        _inodes.Add(entry, node.Status, node.File is { IsPatched: true });
         if (node.File is { IsPatched: true })
         {
             // The periodic scan and the end of the run compare the rest of the file.

@@ -72,14 +72,18 @@ internal static unsafe class FileCalls
     }
 
     /// <summary>Returns when a file was created, or null if that is unknown (statx(2)).</summary>
-    internal static DateTime? ReadCreationTime(ReadOnlySpan<byte> path)
+    internal static DateTime? ReadCreationTime(ReadOnlySpan<byte> path) =>
+        ReadCreationTime(WorkingDirectory, path, follows: true);
+
+    /// <inheritdoc cref="ReadCreationTime(ReadOnlySpan{byte})"/>
+    internal static DateTime? ReadCreationTime(int directory, ReadOnlySpan<byte> name, bool follows)
     {
         // STATX_BTIME, and the position of stx_btime in units of 8 bytes.
         const int BirthTime = 0x800;
         const int Position = 10;
         long* status = stackalloc long[32];
         return
-            At(Number.ExtendedStatus, WorkingDirectory, path, 0, BirthTime, (nint)status) == 0
+            At(Number.ExtendedStatus, directory, name, follows ? 0 : SymbolicLinkItself, BirthTime, (nint)status) == 0
             && (status[0] & BirthTime) != 0
             && status[Position] > 0
             ? DateTime

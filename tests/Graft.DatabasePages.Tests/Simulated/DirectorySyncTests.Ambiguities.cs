@@ -190,6 +190,62 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(before.Attributes.Mode, after.Attributes.Mode);
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_lost_entry_returns_although_its_inode_number_is_reused_after_an_outside_rename_of_its_directory(
+        bool isDirectory,
+        bool hasBirthTimes
+    )
+    {
+        _files.HasBirthTimes = hasBirthTimes;
+        ModelInode directory = AddDirectory("d");
+        ModelInode lost = Create("a", 1);
+        Write(directory, [3], "kept");
+        await CommitAsync();
+        _clock.Advance(TimeSpan.FromSeconds(1));
+
+        _files.Rename(directory, _files.Root, "e");
+        _sync.Poll();
+        Array.ForEach([.. lost.Walk().Reverse()], _files.Delete);
+        ModelInode next = Create("b", 2);
+        await CommitAsync();
+
+        Assert.Equal(lost.Number, next.Number);
+        Assert.Equal([1, 2, 3], ListFailoverContents());
+        Assert.Equal($"r/e/{(isDirectory ? "a/file=1 r/e/b/file" : "a=1 r/e/b")}=2 r/e/kept=3", await UndoWipeAsync());
+
+        ModelInode Create(string name, byte data) =>
+            isDirectory
+                ? Write(_files.Add(directory, name, LocalKind.Directory), [data]).Parent!
+                : Write(directory, [data], name);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_file_that_is_renamed_after_an_outside_rename_of_its_directory_is_not_sent_again(
+        bool hasBirthTimes
+    )
+    {
+        _files.HasBirthTimes = hasBirthTimes;
+        ModelInode directory = AddDirectory("d");
+        ModelInode file = WriteLarge(directory, "a");
+        await CommitAsync();
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        long sent = _sync.SentBytes;
+
+        _files.Rename(directory, _files.Root, "e");
+        _sync.Poll();
+        _files.Rename(file, directory, "b");
+        await CommitAsync();
+
+        Assert.Equal(sent, _sync.SentBytes);
+        Assert.Equal(file.Data, _log.Read("r/e/b"));
+    }
+
     // Returns the files that aren't empty, with their first bytes.
     private async Task<string> UndoWipeAsync()
     {

@@ -44,6 +44,8 @@ internal sealed class ModelFileSystem : ILocalTree
 
     internal int WatchLimit { get; set; } = int.MaxValue;
 
+    internal bool HasBirthTimes { get; set; } = true;
+
     /// <summary>
     /// Called before each of Graft's calls, so that the application can act between any two. The argument is whether
     /// Graft holds the tracker's lock, so that no hint or barrier can arrive.
@@ -65,6 +67,8 @@ internal sealed class ModelFileSystem : ILocalTree
     public string Describe(TreePath path) => path.ToString();
 
     public LocalStatus Stat(TreePath path) => Resolve(path)?.Status ?? default;
+
+    public long? ReadCreatedNs(TreePath path) => Resolve(path)?.CreatedNs;
 
     public IReadOnlyList<byte[]>? List(TreePath directory)
     {
@@ -151,7 +155,11 @@ internal sealed class ModelFileSystem : ILocalTree
     {
         ulong number = _freeNumbers.Count > 0 ? _freeNumbers.Min : ++_lastNumber;
         _freeNumbers.Remove(number);
-        var inode = new ModelInode(number, kind) { Attributes = new EntryAttributes(0x1ED, 0, 0, 0) };
+        var inode = new ModelInode(number, kind)
+        {
+            Attributes = new EntryAttributes(0x1ED, 0, 0, 0),
+            CreatedNs = HasBirthTimes ? _clock.FileTimeNs : null,
+        };
         Touch(inode);
         Attach(inode, parent, name);
         Notify(FileEventKind.Created, inode);

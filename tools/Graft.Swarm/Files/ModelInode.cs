@@ -25,6 +25,8 @@ internal sealed class ModelInode(ulong number, LocalKind kind)
 
     internal long ChangedNs { get; set; }
 
+    internal long? CreatedNs { get; init; }
+
     /// <summary>The written ranges that Graft hasn't taken, or null if they are unknown.</summary>
     internal List<(long From, long To)>? Written { get; set; } = [];
 
