@@ -274,6 +274,15 @@ internal sealed class SyncRound
             ? null
             : new TrashPlan(_context, _reader.Draft, _tracker, _inodes, Trash, _wasRefused);
         var publication = new Publication(_context, _reader.Draft, trash);
+        if (trash is not null && !_sender.CanPublish(trash.Displacements))
+        {
+            trash = new TrashPlan(_context, _reader.Draft, _tracker, _inodes, Trash!, _wasRefused)
+            {
+                DisplacesFirst = true,
+            };
+            publication = new Publication(_context, _reader.Draft, trash);
+        }
+
         _deletions = publication.OnlyDeletes ? publication.Structure : null;
 
         // Moves and deletions can't be deferred. If they exceed a log entry, the moved files are sent again, and the
@@ -292,10 +301,10 @@ internal sealed class SyncRound
         );
         if (!fits && trash is { MustMoveFirst: true })
         {
-            // An outside process has deleted these entries, and a failover restores them.
+            // A failover before the publication restores these entries.
             await _sender.FlushAsync();
             await _sender.ApplyAsync([.. trash.Layout.Operations, .. trash.Moves]);
-            (first, remaining) = (_sender.CanPublish(trash.Displacements) ? trash.Displacements : [], trash.Deletions);
+            (first, remaining) = (trash.Displacements, trash.Deletions);
         }
 
         await _sender.PublishAsync(

@@ -246,6 +246,33 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(file.Data, _log.Read("r/e/b"));
     }
 
+    [Fact]
+    public async Task A_wipe_restores_more_overwritten_files_than_one_log_entry_can_move()
+    {
+        const int Count = 120;
+        ModelInode[] files = [.. Enumerable.Range(0, Count).Select(n => Write(_files.Root, [1], $"{n}".PadLeft(240)))];
+        await CommitAsync();
+        HashSet<string> failovers = [];
+        _log.Applied = () => failovers.Add(string.Concat(ListFailoverContents()));
+
+        foreach (ModelInode file in files)
+        {
+            string name = file.Name;
+            _files.Rename(file, _files.Root, "rotated");
+            Write(_files.Root, [2], name);
+            _files.Delete(file);
+        }
+
+        await CommitAsync();
+        Write(_files.Root, [], "later");
+        await CommitAsync();
+        _log.Applied = null;
+        await _sync.Trash.IncludeAmbiguousAsync();
+
+        Assert.Equal([new string('1', Count), new string('2', Count)], failovers.Order(StringComparer.Ordinal));
+        Assert.Equal(new string('1', Count) + new string('2', Count), string.Concat(await RestoreContentsAsync()));
+    }
+
     // Returns the files that aren't empty, with their first bytes.
     private async Task<string> UndoWipeAsync()
     {
