@@ -138,7 +138,7 @@ internal sealed class DraftOrigins(
         // directory, whose contents are checked separately, but a file may have been deleted and its number reused.
         // An outside rename of a directory ends the events inside it, so a timestamp must confirm the number there.
         bool IsAllowedBy(NameHistory history) =>
-            history.Find(source, isDirectory) switch
+            (history.IfDirectoriesRemain ?? history).Find(source, isDirectory) switch
             {
                 { IsGuessed: true } => !history.MayHaveLosses,
                 { Remover: { } remover } => remover == Remover.Application && !isDirectory,

@@ -21,6 +21,10 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
     /// <summary>Whether the hints of files lack their targets, and the events can't supply them reliably.</summary>
     internal bool MayBeMispaired { get; init; }
 
+    /// <summary>The history in which each <c>rmdir</c> of unknown outcome has failed, or null without one.</summary>
+    /// <remarks>It shows where existing entries are, but not who has removed the missing ones.</remarks>
+    internal NameHistory? IfDirectoriesRemain { get; init; }
+
     /// <summary>Returns the current path of any entry, which follows the nearest directory that has moved.</summary>
     /// <param name="path">The entry.</param>
     /// <param name="locate">Returns the current path of an entry that has itself moved, or else null.</param>

@@ -402,16 +402,27 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
                 hasGaps
                 || Array.Exists(calls, static each => each.Call is { Remover: Remover.Outside, Target: not null })
             );
-        var history = new NameHistory
+        bool mayHaveLosses =
+            hasGaps
+            || mayBeMispaired
+            || Array.Exists(calls, static each => each.Call is { IsHint: false, Target: null });
+        (NameChange, CallOutcome)[] others = Array.FindAll(
+            calls,
+            static each => each is not ({ IsDirectory: true, Target: null }, CallOutcome.Unknown)
+        );
+        return Build(calls, others.Length < calls.Length ? Build(others, null) : null);
+
+        NameHistory Build((NameChange Call, CallOutcome Outcome)[] sequence, NameHistory? ifDirectoriesRemain)
         {
-            MayBeMispaired = mayBeMispaired,
-            MayHaveLosses =
-                hasGaps
-                || mayBeMispaired
-                || Array.Exists(calls, static each => each.Call is { IsHint: false, Target: null }),
-        };
-        Array.ForEach(calls, each => history.Replay(each.Call, each.Outcome));
-        return history;
+            var history = new NameHistory
+            {
+                MayBeMispaired = mayBeMispaired,
+                MayHaveLosses = mayHaveLosses,
+                IfDirectoriesRemain = ifDirectoriesRemain,
+            };
+            Array.ForEach(sequence, each => history.Replay(each.Call, each.Outcome));
+            return history;
+        }
     }
 
     // Forgets the calls on files that were never published, which accumulate while publications fail.

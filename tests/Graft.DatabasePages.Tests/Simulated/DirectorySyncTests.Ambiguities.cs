@@ -273,6 +273,46 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(new string('1', Count) + new string('2', Count), string.Concat(await RestoreContentsAsync()));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_failed_rmdir_without_events_does_not_send_a_renamed_file_again(bool renamesDirectory)
+    {
+        ModelInode directory = AddDirectory("d");
+        ModelInode file = WriteLarge(directory, "a");
+        await CommitAsync();
+        _files.Report(FileEventKind.Overflow, "");
+        int entries = 0;
+        _log.Applied = () => entries++;
+
+        Array.ForEach<ModelInode>(renamesDirectory ? [] : [file], each => RenameAsApplication(each, "b", directory));
+        SendHint(FileHint.Removing, "r/d");
+        SendHint(FileHint.RemovingDirectory, "r/d");
+        Array.ForEach<ModelInode>(renamesDirectory ? [directory] : [], each => RenameAsApplication(each, "old"));
+        await CommitAsync();
+
+        Assert.Equal(1, entries);
+        Assert.Equal($"{file.Path}={file.Data[0]}", await UndoWipeAsync());
+    }
+
+    // The hints are those of a failed rmdir and a rename.
+    [Fact]
+    public async Task A_directory_that_was_moved_out_without_events_stays_deleted_although_its_successor_is_renamed()
+    {
+        ModelInode directory = AddDirectory("d");
+        Write(directory, [1]);
+        await CommitAsync();
+        _files.Report(FileEventKind.Overflow, "");
+
+        SendHint(FileHint.Removing, "r/d");
+        SendHint(FileHint.RemovingDirectory, "r/d");
+        _files.Rename(directory, _files.Root, "cache");
+        RenameAsApplication(AddDirectory("d"), "old");
+        await CommitAsync();
+
+        Assert.Empty(ListFailoverContents());
+    }
+
     // Returns the files that aren't empty, with their first bytes.
     private async Task<string> UndoWipeAsync()
     {
