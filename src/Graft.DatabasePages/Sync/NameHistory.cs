@@ -18,9 +18,6 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
     /// <summary>Whether the sequence may contain or lack a deletion by an outside process.</summary>
     internal bool MayHaveLosses { get; init; }
 
-    /// <summary>Whether the hints of files lack their targets, and the events can't supply them reliably.</summary>
-    internal bool MayBeMispaired { get; init; }
-
     /// <summary>The history in which each <c>rmdir</c> of unknown outcome has failed, or null without one.</summary>
     /// <remarks>It shows where existing entries are, but not who has removed the missing ones.</remarks>
     internal NameHistory? IfDirectoriesRemain { get; init; }
@@ -31,8 +28,11 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
     internal static TreePath Trace(TreePath path, Func<TreePath, TreePath?> locate) =>
         path.IsEmpty ? path : locate(path) ?? Trace(path.Parent, locate).Child(path.Name.Span);
 
+    /// <param name="call">The call.</param>
+    /// <param name="outcome">The call's outcome.</param>
+    /// <param name="mayBeMispaired">Whether hints at its paths lack targets that no event supplies reliably.</param>
     /// <returns>False if the call concerns only files that aren't stored.</returns>
-    internal bool Replay(NameChange call, CallOutcome outcome)
+    internal bool Replay(NameChange call, CallOutcome outcome, bool mayBeMispaired = false)
     {
         if (call.IsRedundant)
         {
@@ -44,8 +44,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         if (call is not ({ Remover: Remover.Outside, Target: null } or { IsDirectory: true }))
         {
             entry.Twin?.MayBeRemoved = true;
-            entry.IsGuessed |= MayBeMispaired;
-            entry.MayBeRemoved |= MayBeMispaired;
+            entry.IsGuessed |= mayBeMispaired;
+            entry.MayBeRemoved |= mayBeMispaired;
         }
 
         if (call.Target is not { } target)
@@ -55,7 +55,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         else if (outcome != CallOutcome.NoEffect && !target.IsAtOrBelow(call.Path) && !call.Path.IsAtOrBelow(target))
         {
             Entry other = Resolve(target, call.IsDirectory);
-            other.IsGuessed |= MayBeMispaired && !call.IsDirectory;
+            other.IsGuessed |= mayBeMispaired && !call.IsDirectory;
             other.Twin?.MayBeRemoved |= other.Twin != entry || call.IsExchange;
             if (call.IsExchange)
             {

@@ -389,40 +389,39 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
     private NameHistory Replay((NameChange Call, CallOutcome Outcome)[] calls, Func<TreePath, bool> mayLackEvents)
     {
-        bool hasGaps =
-            _droppedIn is not null
-            || _changes.Exists(each =>
-                each.IsTargetUnknown || mayLackEvents(each.Path) || (each.Target is { } to && mayLackEvents(to))
-            );
-
         // A hint without a target fits any event at its path, so an unexplained rename may be the hint's own.
-        bool mayBeMispaired =
-            _omitsTargets
-            && (
-                hasGaps
-                || Array.Exists(calls, static each => each.Call is { Remover: Remover.Outside, Target: not null })
-            );
+        HashSet<TreePath?> doubtful = _omitsTargets
+            ?
+            [
+                .. calls
+                    .Select(static each => each.Call)
+                    .Where(static each => each is { Remover: Remover.Outside, Target: not null })
+                    .Concat(_changes.Where(HasGap))
+                    .SelectMany(static each => new TreePath?[] { each.Path, each.Target ?? each.Path }),
+            ]
+            : [];
         bool mayHaveLosses =
-            hasGaps
-            || mayBeMispaired
+            _droppedIn is not null
+            || doubtful.Count > 0
+            || _changes.Exists(HasGap)
             || Array.Exists(calls, static each => each.Call is { IsHint: false, Target: null });
-        (NameChange, CallOutcome)[] others = Array.FindAll(
-            calls,
-            static each => each is not ({ IsDirectory: true, Target: null }, CallOutcome.Unknown)
+        (NameChange, CallOutcome)[] others = Array.FindAll(calls, static each =>
+            each is not ({ IsDirectory: true, Target: null }, CallOutcome.Unknown)
         );
         return Build(calls, others.Length < calls.Length ? Build(others, null) : null);
 
         NameHistory Build((NameChange Call, CallOutcome Outcome)[] sequence, NameHistory? ifDirectoriesRemain)
         {
-            var history = new NameHistory
-            {
-                MayBeMispaired = mayBeMispaired,
-                MayHaveLosses = mayHaveLosses,
-                IfDirectoriesRemain = ifDirectoriesRemain,
-            };
-            Array.ForEach(sequence, each => history.Replay(each.Call, each.Outcome));
+            var history = new NameHistory { MayHaveLosses = mayHaveLosses, IfDirectoriesRemain = ifDirectoriesRemain };
+            Array.ForEach(sequence, each => history.Replay(each.Call, each.Outcome, MayBeMispaired(each.Call)));
             return history;
         }
+
+        bool HasGap(NameChange change) =>
+            change.IsTargetUnknown || mayLackEvents(change.Path) || (change.Target is { } to && mayLackEvents(to));
+
+        bool MayBeMispaired(NameChange call) =>
+            _omitsTargets && (_droppedIn is not null || doubtful.Contains(call.Path) || doubtful.Contains(call.Target));
     }
 
     // Forgets the calls on files that were never published, which accumulate while publications fail.

@@ -335,11 +335,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             {
                 case SupervisorMessage.Hello:
                     CheckVersion(message.Body.Span);
-                    if (message.Header.Flags != MessageHeader.Yes)
-                    {
-                        Databases.Hints?.Add(FileHint.OmittingTargets, 0, default);
-                    }
-
+                    Databases.OnHello(message.Header);
                     break;
                 case SupervisorMessage.Started:
                     _started.TrySetResult();

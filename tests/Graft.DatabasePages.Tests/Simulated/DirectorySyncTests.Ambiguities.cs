@@ -313,6 +313,31 @@ public sealed partial class DirectorySyncTests
         Assert.Empty(ListFailoverContents());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_unrelated_rename_makes_no_call_of_an_old_supervisor_ambiguous(bool isOutsideRename)
+    {
+        (ModelInode big, ModelInode directory) = (WriteLarge(_files.Root, "big"), AddDirectory("d"));
+        (_, ModelInode other) = (Write(_files.Root, [1], "state"), Write(_files.Root, [], "other"));
+        await CommitAsync();
+        SendHint(FileHint.OmittingTargets, "");
+        int entries = 0;
+        _log.Applied = () => entries++;
+
+        SendHint(FileHint.Removing, "r/big");
+        _files.Rename(big, _files.Root, "big2");
+        ModelInode saved = Write(_files.Root, [2], "temporary");
+        SendHint(FileHint.Removing, "r/temporary");
+        _files.Rename(saved, _files.Root, "state");
+        Array.ForEach<ModelInode>(isOutsideRename ? [other] : [], each => _files.Rename(each, _files.Root, "e"));
+        Array.ForEach<ModelInode>(isOutsideRename ? [] : [directory], each => RenameAsApplication(each, "e"));
+        await CommitAsync();
+
+        Assert.Equal(1, entries);
+        Assert.Equal($"r/big2={big.Data[0]} r/state=2", await UndoWipeAsync());
+    }
+
     // Returns the files that aren't empty, with their first bytes.
     private async Task<string> UndoWipeAsync()
     {
