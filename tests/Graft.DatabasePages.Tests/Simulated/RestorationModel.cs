@@ -160,7 +160,11 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
                 (file.Stored, file.IsRequired) = (path, true);
             }
 
-            file.MayReturnAfterWipe |= file.IsAmbiguous || file.IsSwapped;
+            // The files that it has replaced share its fate.
+            foreach (TrackedFile each in file.Replaced.Append(file))
+            {
+                each.MayReturnAfterWipe |= file.IsAmbiguous || file.IsSwapped;
+            }
 
             // After an unannounced exchange, a lost name returns with its stored contents, although they have moved.
             file.MayReturn |= file is { IsSwapped: true, IsDeleted: false };
@@ -188,7 +192,7 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
         {
             int count = found.Count(each => each == id);
             bool mustReturn = file is { IsRequired: true, IsSuperseded: false } && (isWipe || !file.IsAmbiguous);
-            bool mayReturn = file.IsLost || file.MayReturn || (isWipe && (!file.IsDeleted || file.MayReturnAfterWipe));
+            bool mayReturn = file.IsLost || file.MayReturn || (isWipe && file.MayReturnAfterWipe);
             lost.AddRange(count == 0 && (mustReturn || present.Contains(id)) ? [id] : []);
             revived.AddRange(count > (present.Contains(id) ? 1 : 0) && !mayReturn ? [id] : []);
         }
