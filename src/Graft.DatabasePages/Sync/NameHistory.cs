@@ -68,6 +68,12 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
                 return true;
             }
 
+            if (call is { IsHint: true, IsDirectory: false, IsTargetAnnounced: false })
+            {
+                // The hint may instead have followed the last deletion at this name.
+                (entry.IsMissing ? entry : entry.ReplacedMissing)?.MayBeRemoved = true;
+            }
+
             bool isOnlyOutside = !entry.IsRenamed || entry.IsRenamedOnlyFromOutside;
             (Entry Source, Entry Replaced)? previous = entry.UnannouncedRename;
             Entry next = Rename(entry, other, outcome);
@@ -196,6 +202,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         Entry next = entry.Vacate();
         entry.PutAt(replaced.Parent!, replaced.Name);
         entry.OnRenamed(outcome);
+        entry.ReplacedMissing = replaced.IsMissing ? replaced : null;
         entry.IsStored |= replaced.IsStored;
         entry.HasReplacedGuessed |= replaced.IsGuessed || replaced.HasReplacedGuessed;
 
@@ -292,6 +299,9 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         /// </summary>
         internal Entry? Predecessor { get; set; }
 
+        /// <summary>The entry that an outside process had removed from the last rename's target.</summary>
+        internal Entry? ReplacedMissing { get; set; }
+
         /// <summary>The file that has got this one's name, if the last rename was an announced exchange.</summary>
         internal Entry? Partner { get; set; }
 
@@ -351,6 +361,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         {
             (IsRenamed, IsRenamedOnlyFromOutside, IsMissing, Remover, IfFailed) = (true, false, false, null, null);
             (Partner, Twin, UnannouncedRename, MayHaveFailed) = (null, null, null, outcome == CallOutcome.Unknown);
+            ReplacedMissing = null;
             IsConfirmed |= outcome == CallOutcome.Succeeded;
         }
     }

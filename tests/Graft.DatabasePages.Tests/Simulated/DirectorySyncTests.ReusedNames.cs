@@ -178,6 +178,7 @@ public sealed partial class DirectorySyncTests
     [InlineData(14973)]
     [InlineData(19568)]
     [InlineData(23128)]
+    [InlineData(26385)]
     [MemberData(nameof(CallSeeds))]
     public async Task A_restoration_undoes_exactly_the_outside_deletions_among_all_kinds_of_calls(int seed)
     {
