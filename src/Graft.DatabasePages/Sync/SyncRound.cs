@@ -274,15 +274,6 @@ internal sealed class SyncRound
             ? null
             : new TrashPlan(_context, _reader.Draft, _tracker, _inodes, Trash, _wasRefused);
         var publication = new Publication(_context, _reader.Draft, trash);
-        if (trash is not null && !_sender.CanPublish(trash.Displacements))
-        {
-            trash = new TrashPlan(_context, _reader.Draft, _tracker, _inodes, Trash!, _wasRefused)
-            {
-                DisplacesFirst = true,
-            };
-            publication = new Publication(_context, _reader.Draft, trash);
-        }
-
         _deletions = publication.OnlyDeletes ? publication.Structure : null;
 
         // Moves and deletions can't be deferred. If they exceed a log entry, the moved files are sent again, and the
@@ -301,10 +292,11 @@ internal sealed class SyncRound
         );
         if (!fits && trash is { MustMoveFirst: true })
         {
-            // A failover before the publication restores these entries.
+            // An outside process has deleted these entries, and a failover restores them. Displacements can't move this
+            // early: if the publication were refused, the trash would expire, and leave neither version of a live file.
             await _sender.FlushAsync();
             await _sender.ApplyAsync([.. trash.Layout.Operations, .. trash.Moves]);
-            (first, remaining) = (trash.Displacements, trash.Deletions);
+            (first, remaining) = (_sender.CanPublish(trash.Displacements) ? trash.Displacements : [], trash.Deletions);
         }
 
         await _sender.PublishAsync(

@@ -54,12 +54,6 @@ internal sealed class TrashPlan
 
     internal TrashLayout Layout { get; }
 
-    /// <summary>
-    /// Whether the <see cref="Displacements"/> would exceed a log entry. Their entries then wait under their own paths
-    /// in the trash, from where a failover restores them, until the new contents are published.
-    /// </summary>
-    internal bool DisplacesFirst { get; init; }
-
     /// <summary>The moves from the roots to the trash.</summary>
     internal List<PlannedOperation> Moves { get; } = [];
 
@@ -105,20 +99,6 @@ internal sealed class TrashPlan
         {
             (List<Kept> kept, List<Kept> doubted) = ([], []);
             Collect(path, entry, Remover.Outside, kept, doubted);
-            if (isOverwritten && DisplacesFirst)
-            {
-                kept.AddRange(
-                    from each in doubted
-                    where each.Count is not null
-                    select each with
-                    {
-                        Last = each.Path,
-                        AmbiguousPath = each.Last,
-                    }
-                );
-                doubted.RemoveAll(static each => each.Count is not null);
-            }
-
             ambiguous.AddRange(doubted.Select(each => (each, isOverwritten ? Displacements : Deletions)));
             KeptEntries += kept.Sum(static each => each.Count ?? 0);
             MustMoveFirst |= isOverwritten && kept.Count + doubted.Count > 0;
@@ -145,7 +125,7 @@ internal sealed class TrashPlan
         Array.ForEach(whole, kept => Layout.AddDirectory(kept.Last.Parent, kept.Path.Parent));
         foreach (Kept kept in whole.OrderByDescending(static each => each.IsDirectory))
         {
-            PlanMove(kept.Path, kept.Last, kept.IsDirectory, kept.AmbiguousPath);
+            PlanMove(kept.Path, kept.Last, kept.IsDirectory);
         }
 
         ambiguous.ForEach(each => PlanAmbiguous(each.Entry, each.Operations));
@@ -372,7 +352,9 @@ internal sealed class TrashPlan
 
     private void PlanAmbiguous(Kept kept, List<PlannedOperation> operations)
     {
-        TreePath place = ReserveAmbiguous(kept.Last);
+        TreePath place = _trash.Ambiguous.Reserve(kept.Last);
+        Layout.AddDirectory(place.Parent, default);
+        KeptAmbiguous++;
         if (kept.Count is not { } count)
         {
             // An empty directory keeps the attributes.
@@ -385,34 +367,19 @@ internal sealed class TrashPlan
         KeptEntries += count;
     }
 
-    private TreePath ReserveAmbiguous(TreePath last)
+    private void PlanMove(TreePath path, TreePath last, bool isDirectory)
     {
-        TreePath place = _trash.Ambiguous.Reserve(last);
-        Layout.AddDirectory(place.Parent, default);
-        KeptAmbiguous++;
-        return place;
-    }
-
-    private void PlanMove(TreePath path, TreePath last, bool isDirectory, TreePath? ambiguousPath)
-    {
-        bool isTaken = ambiguousPath is null && HasSuccessor(last, isDirectory);
         if (isDirectory && Layout.IsDirectory(last) == true)
         {
             foreach ((TreePath child, TreeEntry entry) in ListRemaining(path))
             {
-                ReadOnlySpan<byte> name = child.Name.Span;
-                PlanMove(child, last.Child(name), entry.Kind == TreeEntryKind.Directory, ambiguousPath?.Child(name));
+                PlanMove(child, last.Child(child.Name.Span), entry.Kind == TreeEntryKind.Directory);
             }
         }
-        else if (Layout.Reserve(last, path, isDirectory, isTaken) is { } place)
+        else if (Layout.Reserve(last, path, isDirectory, isTaken: HasSuccessor(last, isDirectory)) is { } place)
         {
             Moves.Add(new(path, batch => batch.TryAddMove(path, Trash.PathOf(place))));
             _handled.Add(path);
-            if (ambiguousPath is { } restored)
-            {
-                TreePath final = ReserveAmbiguous(restored);
-                Deletions.Add(new(path, batch => batch.TryAddMove(Trash.PathOf(place), Trash.PathOf(final))));
-            }
         }
     }
 
@@ -453,11 +420,7 @@ internal sealed class TrashPlan
             .Where(child => _draft.FindByOrigin(child.Path) is null);
 
     // Count includes the contents. It is null for a directory whose contents are handled separately.
-    private readonly record struct Kept(TreePath Path, TreePath Last, bool IsDirectory, int? Count)
-    {
-        /// <summary>The last path of an ambiguous entry that only waits at <see cref="Last"/>.</summary>
-        internal TreePath? AmbiguousPath { get; init; }
-    }
+    private readonly record struct Kept(TreePath Path, TreePath Last, bool IsDirectory, int? Count);
 }
 
 /// <summary>An entry of the tree, the node in its place, and whether that node's operation replaces it.</summary>

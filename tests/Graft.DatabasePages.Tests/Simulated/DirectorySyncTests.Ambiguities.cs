@@ -247,13 +247,18 @@ public sealed partial class DirectorySyncTests
     }
 
     [Fact]
-    public async Task A_wipe_restores_more_overwritten_files_than_one_log_entry_can_move()
+    public async Task More_ambiguous_saves_than_one_log_entry_can_move_never_leave_a_root_without_its_files()
     {
         const int Count = 120;
         ModelInode[] files = [.. Enumerable.Range(0, Count).Select(n => Write(_files.Root, [1], $"{n}".PadLeft(240)))];
         await CommitAsync();
         HashSet<string> failovers = [];
-        _log.Applied = () => failovers.Add(string.Concat(ListFailoverContents()));
+        string[] names = [.. files.Select(static file => file.Name)];
+        _log.Applied = () =>
+        {
+            Assert.All(names, name => Assert.NotNull(_log.Read($"r/{name}")));
+            failovers.Add(string.Concat(ListFailoverContents()));
+        };
 
         foreach (ModelInode file in files)
         {
@@ -266,11 +271,8 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
         Write(_files.Root, [], "later");
         await CommitAsync();
-        _log.Applied = null;
-        await _sync.Trash.IncludeAmbiguousAsync();
 
         Assert.Equal([new string('1', Count), new string('2', Count)], failovers.Order(StringComparer.Ordinal));
-        Assert.Equal(new string('1', Count) + new string('2', Count), string.Concat(await RestoreContentsAsync()));
     }
 
     [Theory]
