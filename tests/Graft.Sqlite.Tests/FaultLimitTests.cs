@@ -6,6 +6,7 @@ namespace Graft.Sqlite.Tests;
 public sealed class FaultLimitTests : IDisposable
 {
     private const string Damage = "row 1000 missing from index numbers";
+    private const string Mistyped = "(NUMERIC value in t.c), as after libSQL's ALTER COLUMN";
 
     // SQLite can't open this table, so the other tables are checked one at a time.
     private const string Unopenable =
@@ -86,6 +87,16 @@ public sealed class FaultLimitTests : IDisposable
         Assert.False(file.HasOwnOrder());
     }
 
+    [Fact]
+    public void A_value_of_the_wrong_type_does_not_make_the_order_of_an_index_unknown()
+    {
+        Make(0, "CREATE INDEX texts ON t(k) WHERE id = 1; UPDATE t SET c = 5 WHERE id = 1;", isDamaged: false);
+
+        using DatabaseFile file = DatabaseFile.Open(_path);
+
+        Assert.True(file.HasOwnOrder());
+    }
+
     [Theory]
     [InlineData(false, "")]
     [InlineData(false, Unopenable)]
@@ -119,6 +130,83 @@ public sealed class FaultLimitTests : IDisposable
         Assert.Null(IntegrityCheck.Verdict(loaded).Fault);
         Assert.Null(file.FindFault());
     }
+
+    [Theory]
+    [InlineData("UPDATE t SET c = 5 WHERE id = 1000;")]
+    [InlineData("CREATE VIRTUAL TABLE r USING rtree(id, x, y); INSERT INTO r VALUES (1, 2, 3); DELETE FROM r_rowid;")]
+    public async Task A_node_keeps_its_database_if_fixing_the_nulls_reveals_a_loaded_fault(string hidden)
+    {
+        Make(100, hidden, isDamaged: false);
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = RuleSets.Sixth,
+            }
+        );
+        Assert.Null((await SnapshotTests.LoadAsync(database, await ReadFileAsync())).Refusal);
+
+        Assert.Null((await database.ExecuteAsync("UPDATE t SET n = 1 WHERE id <= 100")).FirstFailure);
+        await database.RestoreAsync(await database.ImageAsync(), database.Index);
+        await File.WriteAllBytesAsync(_path, await database.FileAsync(), TestContext.Current.CancellationToken);
+
+        Assert.Null((await database.ExecuteAsync("DELETE FROM t WHERE id = 1")).FirstFailure);
+        using SqliteConnection stored = Open();
+        Assert.NotEqual("ok", stored.Scalar("PRAGMA quick_check"));
+        Assert.Null(StoredDataCheck.Verdict(stored));
+        Assert.Null(new CorruptionCheck(Open, new VirtualTime()).Check());
+        Assert.Null(new CorruptionCheck(Open, new VirtualTime()).Check(RuleSets.Sixth));
+    }
+
+    // SQLite copies the records without checking their types (xferOptimization in insert.c).
+    [Fact]
+    public async Task A_value_of_the_wrong_type_that_plain_sql_stored_survives_a_snapshot_and_a_backup()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await database.ExecuteAsync(
+            "CREATE TABLE t(a ANY) STRICT; CREATE TABLE u(a BLOB) STRICT; INSERT INTO t VALUES (5); "
+                + "INSERT INTO u SELECT * FROM t"
+        );
+
+        await database.RestoreAsync(await database.ImageAsync(), database.Index);
+        await using (FileStream backup = File.Create(_path))
+        {
+            await database.Machine.BackupAsync(backup, vacuum: false, TestContext.Current.CancellationToken);
+        }
+
+        Assert.Null((await SnapshotTests.LoadAsync(database, await ReadFileAsync())).Refusal);
+        Assert.Equal("'non-BLOB value in u.a'", await database.RowsAsync("PRAGMA quick_check"));
+        Assert.Null(ExternalFile.FindFault(_path, library: null, out _));
+        using DatabaseFile file = DatabaseFile.Open(_path);
+        Assert.Null(file.FindFault());
+    }
+
+    [Fact]
+    public void Released_rule_sets_refuse_to_load_a_value_of_the_wrong_type_and_later_ones_warn()
+    {
+        Make(0, "UPDATE t SET c = 5;", isDamaged: false);
+        using SqliteConnection loaded = Open();
+        List<string> warnings = [];
+
+        string? refusal = LoadedDatabase.Refuse(loaded, RuleSets.Seventh, SqlErrors.Standard, true, out _, warnings);
+
+        Assert.Null(refusal);
+        Assert.Contains(Mistyped, Assert.Single(warnings), StringComparison.Ordinal);
+        Assert.All(RuleSets.All.Where(static rules => rules.Number <= 6), rules =>
+            Assert.Contains(Mistyped, LoadedDatabase.Refuse(loaded, rules), StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    public void Values_of_the_wrong_type_do_not_hide_a_damaged_index()
+    {
+        Make(0, "UPDATE t SET c = 5;");
+
+        using DatabaseFile file = DatabaseFile.Open(_path);
+
+        Assert.Equal(Damage, file.FindFault());
+    }
+
+    private Task<byte[]> ReadFileAsync() => File.ReadAllBytesAsync(_path, TestContext.Current.CancellationToken);
 
     private SqliteConnection Open() =>
         SqliteConnection.Open(SqliteLibrary.Load(null), _path, OpenFlags.ReadWrite | OpenFlags.NoMutex, vfs: null);

@@ -444,6 +444,12 @@ internal sealed record SqlRules
     /// </summary>
     public bool ChecksPastIgnoredFaults { get; init; }
 
+    /// <summary>
+    /// A load accepts values that don't match their column's type, because a backup may contain them. Earlier sets
+    /// reject the file if their check finds one.
+    /// </summary>
+    public bool LoadsMistypedValues { get; init; }
+
     /// <summary>The default database has the setting <see cref="DefaultMaxSize"/>.</summary>
     public bool HasDefaultMaxSize { get; init; }
 

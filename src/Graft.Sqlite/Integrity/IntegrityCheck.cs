@@ -22,7 +22,8 @@ internal static class IntegrityCheck
     /// them. <c>CHECK</c> constraints are not evaluated at all, because they may be random and nodes would then
     /// disagree. A full-text index that does not match its content is not corruption either, although newer SQLite
     /// versions report the mismatch: any user can cause one by changing the <c>content=…</c> table without updating the
-    /// index.
+    /// index. Nor is a value of the wrong type, which plain SQL can store: <c>INSERT … SELECT *</c> copies an
+    /// <c>ANY</c> column of a <c>STRICT</c> table into a <c>BLOB</c> column unchecked (xferOptimization in insert.c).
     /// </remarks>
     /// <param name="connection">The database.</param>
     /// <param name="check">The pragma to run. The quick check does not compare indexes with their tables.</param>
@@ -31,7 +32,7 @@ internal static class IntegrityCheck
     /// content, and all pages are checked (<see cref="PageCheck"/>).
     /// </param>
     /// <param name="rules">
-    /// The rule set, if the result is replicated (<see cref="SqlRules.ChecksPastIgnoredFaults"/>). Defaults to
+    /// The rule set that decides which faults count, or null for a node's own data. Defaults to
     /// <paramref name="imported"/>.
     /// </param>
     /// <exception cref="SqliteException">The check could not be run.</exception>
@@ -40,7 +41,7 @@ internal static class IntegrityCheck
         string check = "quick_check",
         SqlRules? imported = null,
         SqlRules? rules = null
-    ) => FaultsOf(connection, check, imported, rules ?? imported, maxFaults: 1);
+    ) => FaultsOf(connection, check, imported, rules ?? imported, IgnoredBy(rules ?? imported), maxFaults: 1);
 
     /// <summary>
     /// Returns the first problem that SQL rule sets 1 and 2 find in a loaded database. This behavior must not change.
@@ -64,12 +65,28 @@ internal static class IntegrityCheck
         ).Fault;
 
     /// <summary>Finds as many problems as SQLite reports in one run, including those in indexes.</summary>
+    /// <param name="connection">The database.</param>
+    /// <param name="imported">See <see cref="Verdict"/>.</param>
+    /// <param name="rules">
+    /// The rule set, if an entry's result depends on a check of a node's own data
+    /// (<see cref="SqlRules.ChecksPastIgnoredFaults"/>).
+    /// </param>
+    /// <param name="onMistyped">Receives each value of the wrong type that doesn't count as a problem.</param>
     /// <inheritdoc cref="Verdict" path="/exception"/>
     internal static CheckResult Faults(
         SqliteConnection connection,
         SqlRules? imported = null,
-        SqlRules? rules = null
-    ) => FaultsOf(connection, "integrity_check", imported, rules ?? imported, maxFaults: int.MaxValue);
+        SqlRules? rules = null,
+        Action<string>? onMistyped = null
+    ) =>
+        FaultsOf(
+            connection,
+            "integrity_check",
+            imported,
+            rules ?? imported,
+            IgnoredBy(imported, onMistyped),
+            maxFaults: int.MaxValue
+        );
 
     /// <summary>
     /// Whether all indexes with a <c>NOCASE</c> or <c>RTRIM</c> key are sorted as this connection would sort them.
@@ -84,7 +101,10 @@ internal static class IntegrityCheck
         {
             return TableShape
                 .Column(connection, $"SELECT DISTINCT m.name {CollatedIndexes}")
-                .All(table => Read(connection, $"integrity_check({TableShape.Quoted(table)})", null, 1) is ([], false));
+                .All(table =>
+                    Read(connection, $"integrity_check({TableShape.Quoted(table)})", null, 1, IsTypeFault)
+                        is ([], false)
+                );
         }
         catch (SqliteException failed) when (ResultCode.Primary(failed.Code) == ResultCode.Error)
         {
@@ -113,7 +133,8 @@ internal static class IntegrityCheck
             computesAll: false,
             continues: true,
             maxFaults: 1,
-            fault => IndexRepair.IsOfIndex(fault) && collated.Contains(IndexRepair.NameIn(fault))
+            fault =>
+                IsTypeFault(fault) || (IndexRepair.IsOfIndex(fault) && collated.Contains(IndexRepair.NameIn(fault)))
         );
     }
 
@@ -131,11 +152,26 @@ internal static class IntegrityCheck
         $"{fault}:".Contains($" table main.{RawText.Readable(table.Name)}:", StringComparison.Ordinal)
         || fault.EndsWith($" table \"{RawText.Readable(table.Name)}\"", StringComparison.Ordinal);
 
+    // All nodes may share these faults, so none may discard its data because of one: a load under rule sets 1 to 6 can
+    // miss them. Page hashes or state digests detect such a change on a single node.
+    private static Predicate<string> IgnoredBy(SqlRules? load, Action<string>? onMistyped = null) =>
+        fault =>
+        {
+            if (IsTypeFault(fault) && load is not { LoadsMistypedValues: false })
+            {
+                onMistyped?.Invoke(fault);
+                return true;
+            }
+
+            return load is null && fault.StartsWith("In RTree ", StringComparison.Ordinal);
+        };
+
     private static CheckResult FaultsOf(
         SqliteConnection connection,
         string check,
         SqlRules? imported,
         SqlRules? rules,
+        Predicate<string> ignores,
         int maxFaults
     )
     {
@@ -146,7 +182,8 @@ internal static class IntegrityCheck
             opensAll: false,
             computesAll: false,
             continues: rules?.ChecksPastIgnoredFaults ?? true,
-            maxFaults
+            maxFaults,
+            ignores
         );
         return
             imported is not null
@@ -168,9 +205,7 @@ internal static class IntegrityCheck
         Predicate<string>? ignores = null
     )
     {
-        // Stored data may have values of the wrong type where rule sets 1 to 6 didn't look, so those stay acceptable.
-        // That leaves nothing for a plain quick check to find past the limit, because SQLite checks the B-trees first.
-        Predicate<string> ignoresLater = fault => IsTypeFault(fault) || ignores?.Invoke(fault) == true;
+        // A plain quick check has nothing to find past the limit, because SQLite checks the B-trees first.
         bool passesLimit = continues && (imported is not null || check != "quick_check");
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
@@ -180,7 +215,7 @@ internal static class IntegrityCheck
             if (passesLimit && isAtLimit && faults.Count == 0)
             {
                 int count = Math.Min(maxFaults, DefaultLimit);
-                faults = Read(connection, $"{check}({int.MaxValue})", imported, count, ignoresLater).Faults;
+                faults = Read(connection, $"{check}({int.MaxValue})", imported, count, ignores).Faults;
             }
 
             return new(faults);
@@ -202,8 +237,7 @@ internal static class IntegrityCheck
                 try
                 {
                     string pragma = $"{check}({TableShape.Quoted(table)})";
-                    Predicate<string>? ignored = table is [>= '0' and <= '9', ..] ? ignoresLater : ignores;
-                    (List<string> found, bool isAtLimit) = Read(connection, pragma, imported, maxFaults, ignored);
+                    (List<string> found, bool isAtLimit) = Read(connection, pragma, imported, maxFaults, ignores);
                     faults.AddRange(found.Take(maxFaults - faults.Count));
                     unfinished ??= isAtLimit ? table : null;
                 }

@@ -75,7 +75,7 @@ internal static class ExternalFile
             connection.Execute("PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; SELECT count(*) FROM sqlite_master");
 
             // A full check compares indexes with their tables, which needs the program's collations and functions.
-            CheckResult result = IntegrityCheck.Verdict(connection, "quick_check");
+            CheckResult result = IntegrityCheck.Verdict(connection, "quick_check", rules: RuleSets.Newest);
             whyUnchecked = result.Skipped is [var (table, error), ..] ? $"{table}: {error}" : null;
             return result.Fault;
         }
