@@ -26,6 +26,7 @@ internal static class Seeds
             "a leader being removed that restarted with an old commit index and didn't stand, and nobody else could"
         ),
         (804, "a read whose end waited for the conclusion of a batch"),
+        (1427, "a late message from the leader's previous incarnation woke a follower, but not the leader"),
     ];
 
     /// <summary>Seeds of the SQLite layer, each with the simulated seconds needed to reach its failure.</summary>

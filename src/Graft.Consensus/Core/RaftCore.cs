@@ -249,8 +249,11 @@ public sealed partial class RaftCore
         StepOutcome outcome = Admit(message);
         if (outcome == StepOutcome.Accepted)
         {
+            // The reply to a message of an earlier term may be addressed to an earlier incarnation of the leader, and
+            // then doesn't wake the leader.
             WakeUp(
                 isAnswered: message.Kind is MessageKind.AppendEntries or MessageKind.Heartbeat
+                    && message.Term >= _term
                     && message.Round > 0
                     && message.From == Leader
             );

@@ -97,6 +97,27 @@ public sealed class RestTests
     }
 
     [Fact]
+    public void A_late_message_from_the_leaders_previous_incarnation_causes_no_election()
+    {
+        ScriptedCluster lab = Group();
+        Message[] late = [.. lab.Log.Where(ScriptedCluster.Of(MessageKind.Heartbeat)).DistinctBy(each => each.To)];
+        lab.Crash(1);
+        lab.Restart(1);
+        lab.Elect(1);
+        lab.Run(After + ScriptedCluster.T);
+        Assert.All(lab.Up, node => Assert.True(node.Core.IsResting));
+        Term term = lab[1].Term;
+
+        // Both followers wake up. The leader ignores their replies, which are addressed to its previous incarnation.
+        Array.ForEach(late, message => lab.Inject(message));
+        lab.Run(ScriptedCluster.T * 20);
+
+        Assert.Equal(2, late.Length);
+        Assert.Equal(Role.Leader, lab[1].Role);
+        Assert.Equal(term, lab[1].Term);
+    }
+
+    [Fact]
     public void A_follower_repeats_that_it_is_awake_until_its_leader_answers()
     {
         ScriptedCluster lab = Resting();
