@@ -1,9 +1,14 @@
+using Graft.Consensus;
+
 namespace Graft.Simulation.Core;
 
 /// <summary>Tracks how long machines have been able to reach each other, and when they last had a leader.</summary>
 internal sealed class MajorityTimes
 {
     private readonly long[] _openSince = new long[World.SlotsMax * World.SlotsMax];
+    private readonly List<(long From, long To)> _catchUps = [];
+    private (Term Term, LogIndex Stored)? _backlog;
+    private long _backlogAt;
 
     /// <summary>The last time that a leader was seen with a committed entry of its own term.</summary>
     internal long LedAt { get; set; }
@@ -16,6 +21,31 @@ internal sealed class MajorityTimes
     /// closed.
     /// </summary>
     internal long OpenSince(int from, int to) => _openSince[(from * World.SlotsMax) + to];
+
+    /// <summary>
+    /// Records how much of a new leader's backlog a quorum has stored. If that index has advanced under the same leader
+    /// since the previous call, the interval counts as catch-up.
+    /// </summary>
+    internal void RecordBacklog((Term Term, LogIndex Stored)? backlog, long time)
+    {
+        if (backlog is { } after && _backlog is { } before && after.Term == before.Term && after.Stored > before.Stored)
+        {
+            _catchUps.Add((_backlogAt, time));
+        }
+
+        (_backlog, _backlogAt) = (backlog, time);
+    }
+
+    /// <summary>Moves the start of a period that ends now back by the catch-up time within that period.</summary>
+    internal long ExcludeCatchUp(long since)
+    {
+        for (int i = _catchUps.Count - 1; i >= 0 && _catchUps[i].To > since; i--)
+        {
+            since -= _catchUps[i].To - _catchUps[i].From;
+        }
+
+        return since;
+    }
 
     /// <summary>Records whether a link is currently open.</summary>
     internal void Record(int from, int to, bool isOpen, long time)

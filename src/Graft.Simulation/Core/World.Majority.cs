@@ -37,7 +37,8 @@ public sealed partial class World
             }
         }
 
-        long since = _time - (TimeoutsDuringFaults * _t);
+        _majority.RecordBacklog(isLed ? null : FindBacklog(), _time);
+        long since = _majority.ExcludeCatchUp(_time - (TimeoutsDuringFaults * _t));
         if (!isLed && _majority.LedAt < since && HasIntactMajority(since))
         {
             Demand(
@@ -57,6 +58,34 @@ public sealed partial class World
                 _tally.Hit(Probe.MajorityServed);
             }
         }
+    }
+
+    // A new leader can't commit before a quorum has its entries of earlier terms, however many those are. Returns the
+    // newest leader's term and the index that a quorum has stored, or null unless that index is within such a backlog.
+    private (Term Term, LogIndex Stored)? FindBacklog()
+    {
+        if (_nodes.Where(node => node.IsLeader).MaxBy(node => node.Host!.Core.Term)?.Host?.Core is not { } leader)
+        {
+            return null;
+        }
+
+        LogIndex StoredBy(NodeId id) =>
+            _nodes[(int)id.Value].Disk.Last is var last && leader.Log.Contains(last) ? last.Index : LogIndex.Zero;
+        LogIndex stored = leader.Log.Base.Index;
+        foreach (SimNode node in _nodes)
+        {
+            LogIndex index = StoredBy(node.Id);
+            bool Counts(NodeId id) => StoredBy(id) >= index;
+            if (
+                HasQuorum(leader.Membership.IncomingVoters, Counts)
+                && HasQuorum(leader.Membership.OutgoingVoters, Counts)
+            )
+            {
+                stored = LogIndex.Max(stored, index);
+            }
+        }
+
+        return leader.Log.TermAt(stored) < leader.Term ? (leader.Term, stored) : null;
     }
 
     // A node that lost data counts as intact once two conditions hold: the disk has every entry committed before the
