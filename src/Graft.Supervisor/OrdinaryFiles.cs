@@ -67,7 +67,7 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
     internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);
 
     /// <summary>Records a rename, unless its target will make it fail.</summary>
-    /// <remarks>The node replays a directory's rename to attribute deletions, so it must learn of a failure.</remarks>
+    /// <remarks>The node replays renames to attribute deletions, so it must learn of a failure.</remarks>
     internal void OnRename(int thread, CallerPath from, CallerPath to, bool isExchange)
     {
         FileKind kind = from.Status.Kind;
@@ -83,23 +83,33 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
             ReadOnlySpan<byte> other = FindReplicated(thread, to, to.Status.Kind);
             if (TrySendRemoval(thread, other, to.Status.Kind) != isSent)
             {
-                BeginLeaving(isSent ? source : other, isSent ? from.Status : to.Status);
+                // An exchange with an entry that isn't replicated moves the other entry out of the roots.
+                BeginMovingOut(thread, (isSent ? source : other).ToArray(), isSent ? from.Status : to.Status);
                 return;
             }
         }
 
-        if (isSent && (kind == FileKind.Directory || (isExchange && to.Status.Kind == FileKind.Directory)))
+        if (!isSent)
         {
-            byte[] target = FindReplicated(thread, to, kind).ToArray();
-            TrySendName(isExchange ? HintKind.Exchanging : HintKind.RenamingTo, thread, target);
-            byte[] real = source.ToArray();
-            tracker?.BeginRename(new RunningRename(real, target, from.Status.Identity, () => SendFailure(real)));
+            return;
         }
-        else if (isSent && tracker is not null)
+
+        (byte[] real, byte[] target) = (source.ToArray(), FindReplicated(thread, to, kind).ToArray());
+        HintKind hint =
+            isExchange ? HintKind.Exchanging
+            : kind == FileKind.Directory ? HintKind.RenamingTo
+            : HintKind.RenamingFileTo;
+        bool isNeeded = tracker is not null || kind == FileKind.Directory || to.Status.Kind == FileKind.Directory;
+        if (isNeeded && TrySendName(hint, thread, target))
         {
-            // The outcome isn't tracked, because that would make concurrent calls on these files wait.
-            HintKind hint = isExchange ? HintKind.Exchanging : HintKind.RenamingFileTo;
-            TrySendName(hint, thread, FindReplicated(thread, to, kind));
+            FileIdentity? replaced = to.Status.Kind == FileKind.Other ? null : to.Status.Identity;
+            tracker?.BeginRename(
+                new RunningRename(real, target, from.Status.Identity, () => SendFailure(real)) { Replaced = replaced }
+            );
+        }
+        else
+        {
+            BeginMovingOut(thread, real, from.Status);
         }
     }
 
@@ -137,13 +147,11 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
     private ReadOnlySpan<byte> FindReplicated(int thread, CallerPath path, FileKind kind) =>
         tracker is null ? path.Real : tracker.OnNameChange(thread, path, kind == FileKind.Directory);
 
-    // An exchange with an entry that isn't replicated moves the other entry out of the roots.
-    private void BeginLeaving(ReadOnlySpan<byte> source, in FileStatus entry)
+    private void BeginMovingOut(int thread, byte[] source, in FileStatus entry)
     {
-        if (entry.Kind == FileKind.Directory)
+        if (tracker is not null && TrySendName(HintKind.MovingOut, thread, source))
         {
-            byte[] real = source.ToArray();
-            tracker?.BeginRename(new RunningRename(real, [], entry.Identity, () => SendFailure(real)));
+            tracker.BeginRename(new RunningRename(source, [], entry.Identity, () => SendFailure(source)));
         }
     }
 

@@ -131,7 +131,7 @@ internal sealed class PathCalls(
         {
             databases.Handle(database, new HeldCall(call.Id, call.Process, FileOperation.Unlink, role));
         }
-        else if (MayReplace(call, _path) && TryRelease(call, _path))
+        else if (!TryDelayForRename(call, _path) && MayReplace(call, _path) && TryRelease(call, _path))
         {
             files.OnDelete(call.Process, _path);
             tracker?.OnReplace(_path);

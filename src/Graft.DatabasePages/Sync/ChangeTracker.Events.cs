@@ -66,8 +66,9 @@ internal sealed partial class ChangeTracker
                 case FileHint.RemovingHidden:
                     Removals.AnnounceHidden((HiddenCalls)process);
                     break;
-                case FileHint.OmittingTargets:
-                    Removals.OnTargetsOmitted();
+                case FileHint.MovingOut:
+                    Removals.AnnounceMovingOut(path);
+                    RequestPassIfLate(path);
                     break;
                 case FileHint.RenameFailed:
                     Removals.Retract(path);
@@ -210,7 +211,7 @@ internal sealed partial class ChangeTracker
         switch (change.Kind)
         {
             case FileEventKind.Created or FileEventKind.MovedTo:
-                Removals.OnCreated(path);
+                Removals.OnCreated(path, isMoved: change.Kind == FileEventKind.MovedTo);
                 MarkName(path, change.IsDirectory ? new() { ScanAt = Next } : moved ?? new() { ReplacedAt = Next });
                 break;
             case FileEventKind.Deleted:

@@ -175,7 +175,7 @@ internal sealed partial class ChangeTracker : IDisposable
             long nowNs = _context.NowNs;
             Drain();
             Array.ForEach(_watches.TakeUnwatched(), MarkForScan);
-            Removals.BeginPass(MayLackEvents, IsStored);
+            Removals.BeginPass(MayLackEvents, IsStored, FindKind);
             MarkSynced(locate);
             (TreePath, bool)[] paths = [.. _fresh.Select(path => (path, _dirty[path].ScanAt > _taken.Sequence))];
             HashSet<int> linked = _linked;
@@ -343,6 +343,19 @@ internal sealed partial class ChangeTracker : IDisposable
 
     private bool IsStored(TreePath path) =>
         _context.Tree.TryFind(path, out _) || _context.Tree.TryFind(Trash.PathOf(path), out _);
+
+    // The pass reports the failure when it reads the path.
+    private LocalKind? FindKind(TreePath path)
+    {
+        try
+        {
+            return _context.Local.Stat(path).Kind;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
 
     private bool MayLackEvents(TreePath directory) => NeedsScan(directory, PublishedAt);
 

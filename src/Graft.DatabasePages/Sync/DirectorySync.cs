@@ -114,7 +114,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
                 _tracker.Databases.Identify(path);
             }
         }
-        else if (hint is FileHint.Linked or FileHint.RemovingHidden or FileHint.OmittingTargets)
+        else if (hint is FileHint.Linked or FileHint.RemovingHidden)
         {
             _tracker.AddHint(hint, process, default);
         }

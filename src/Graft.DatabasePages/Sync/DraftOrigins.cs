@@ -97,18 +97,14 @@ internal sealed class DraftOrigins(
     private bool IsRenamedAway(TreePath origin, TreePath path, in LocalStatus status)
     {
         bool isDirectory = status.Kind == LocalKind.Directory;
-        NameHistory history = tracker.Removals.History;
-        EntryFate fate = history.Find(origin, isDirectory);
+        EntryFate fate = tracker.Removals.History.Find(origin, isDirectory);
         bool isElsewhere =
             fate.IsRenamed
             && (isDirectory || fate.Remover != Remover.Application)
             && (fate.Path != path || fate.IsTargetUnknown);
-        bool isOtherInode = inodes.Find(status.Inode) != origin;
-        return (
-                isDirectory
-                    ? AllowsMoves && isElsewhere && (fate.IsConfirmed || isOtherInode)
-                    : isElsewhere || (fate.IsGuessed && (history.MayHaveLosses || isOtherInode))
-            ) && !tracker.Databases.Paths.Any(database => database.IsAtOrBelow(path));
+        return isElsewhere
+            && (!isDirectory || (AllowsMoves && (fate.IsConfirmed || inodes.Find(status.Inode) != origin)))
+            && !tracker.Databases.Paths.Any(database => database.IsAtOrBelow(path));
     }
 
     private TreeEntry? FindLike(TreePath path, in LocalStatus status) =>
@@ -138,14 +134,12 @@ internal sealed class DraftOrigins(
         // directory, whose contents are checked separately, but a file may have been deleted and its number reused.
         // An outside rename of a directory ends the events inside it, so a timestamp must confirm the number there.
         bool IsAllowedBy(NameHistory history) =>
-            (history.IfDirectoriesRemain ?? history).Find(source, isDirectory) switch
+            history.Find(source, isDirectory) switch
             {
-                { IsGuessed: true } => !history.MayHaveLosses,
                 { Remover: { } remover } => remover == Remover.Application && !isDirectory,
                 { IsTargetUnknown: true } => isDirectory,
                 { IsInOutsideRename: true } when IsSameInode(source, path, status) => true,
                 var fate when isDirectory => fate.Path == path,
-                { MayHaveFailed: true, IsReplaced: false } fate => fate.Path == path,
                 var fate => fate.Path == path || fate.FindFileRemover(Exists) == Remover.Application,
             };
 

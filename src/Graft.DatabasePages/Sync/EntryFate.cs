@@ -14,15 +14,6 @@ internal readonly record struct EntryFate(TreePath Path, Remover? Remover)
     /// <summary>Whether an event confirms such a rename.</summary>
     internal bool IsConfirmed { get; init; }
 
-    /// <summary>Whether the last such rename had no event, and may have failed.</summary>
-    internal bool MayHaveFailed { get; init; }
-
-    /// <summary>Whether other calls with the same hints and events would have left the file at another path.</summary>
-    internal bool IsGuessed { get; init; }
-
-    /// <summary>Whether the application may have removed the file at such a path.</summary>
-    internal bool MayBeRemoved { get; init; }
-
     /// <summary>Whether the application has replaced the file by an exchange, and then deleted it.</summary>
     internal bool IsUnlinked { get; init; }
 
@@ -34,9 +25,6 @@ internal readonly record struct EntryFate(TreePath Path, Remover? Remover)
 
     /// <summary>Whether an outside process has renamed a directory above the entry, which ends its events.</summary>
     internal bool IsInOutsideRename { get; init; }
-
-    /// <summary>The path that the file has if its last rename, which had no event, has failed.</summary>
-    internal TreePath? OtherPath { get; init; }
 
     /// <summary>Returns the kind of process that is responsible if a file is missing from its published path.</summary>
     /// <param name="exists">Returns whether a path has a file. A renamed file is then not lost.</param>

@@ -41,7 +41,7 @@ internal enum FileHint : byte
     /// <summary>Follows the <see cref="Removing"/> of a directory, which older nodes still need.</summary>
     RemovingDirectory = 11,
 
-    /// <summary>The last announced rename or exchange of a directory from this path has failed.</summary>
+    /// <summary>The last announced rename or exchange from this path has failed.</summary>
     RenameFailed = 12,
 
     /// <summary>
@@ -53,12 +53,9 @@ internal enum FileHint : byte
     /// <summary>The file or link of the preceding <see cref="Removing"/> gets this path.</summary>
     RenamingFileTo = 14,
 
+    /// <summary>The entry of the preceding <see cref="Removing"/> moves to a path that isn't replicated.</summary>
+    MovingOut = 15,
+
     /// <summary>Like <see cref="Promoted"/>, for an empty file. The supervisor never sends this value.</summary>
     PromotedEmpty = 100,
-
-    /// <summary>
-    /// The supervisor is that of 0.5.0 or older, and omits <see cref="RenamingFileTo"/>. The node adds this hint
-    /// itself, without a path.
-    /// </summary>
-    OmittingTargets = 101,
 }

@@ -19,17 +19,14 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
 
     internal bool IsDirectory { get; set; }
 
-    /// <summary>Whether the event is that of a rename, even if the entry has left the roots.</summary>
-    internal bool IsMove { get; init; }
+    /// <summary>Whether the call is a rename, even if the entry has left the roots.</summary>
+    internal bool IsMove { get; set; }
 
     /// <summary>The new path, if it is inside the roots.</summary>
     internal TreePath? Target { get; set; }
 
     /// <summary>Whether the rename may have a target inside the roots whose event was missed.</summary>
     internal bool IsTargetUnknown { get; set; }
-
-    /// <summary>Whether a hint has named the target, so that the call is known to be a plain rename.</summary>
-    internal bool IsTargetAnnounced { get; set; }
 
     /// <summary>Whether a hint of this rename would have named the target.</summary>
     internal bool IsTargetAnnounceable { get; set; }
@@ -43,6 +40,9 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
     /// <summary>Whether this is the second hint of an exchange, which only accounts for the second event.</summary>
     internal bool IsRedundant { get; set; }
 
+    /// <summary>The two events that may be one exchange, if this is the first of them.</summary>
+    internal ReversedRename? Reversal { get; set; }
+
     /// <summary>Whether the directory's events were already incomplete when the hint arrived.</summary>
     internal bool WasUnwatched { get; init; }
 
@@ -53,19 +53,8 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
     internal bool LacksTarget => IsMove && Target is null;
 
     /// <summary>Returns whether the call of this hint can have caused an event at its path.</summary>
-    /// <remarks>A hint lacks an excluded target, and the supervisor of 0.5.0 sends no target for a file.</remarks>
+    /// <remarks>A hint lacks a target that isn't replicated.</remarks>
     internal bool Explains(NameChange change) =>
         IsDirectory == change.IsDirectory
         && (change.LacksTarget || (Target is null ? !change.IsTargetAnnounceable : change.Target == Target));
-
-    /// <summary>Returns this hint, or a copy with the move that only its event shows.</summary>
-    internal NameChange CompleteWith(NameChange change) =>
-        Target is null && (change.Target is not null || (change.IsMove && IsDirectory))
-            ? new(path, remover, pass, timestamp)
-            {
-                IsDirectory = IsDirectory,
-                IsMove = true,
-                Target = change.Target,
-            }
-            : this;
 }

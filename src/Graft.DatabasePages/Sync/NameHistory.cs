@@ -12,15 +12,11 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
     private readonly Entry _top = new(default(TreePath), isDirectory: true);
     private readonly Dictionary<(TreePath Path, bool IsDirectory), Entry> _byOrigin = [];
 
+    // The directories whose rmdir may have failed, which the supervisor doesn't report.
+    private readonly HashSet<Entry> _unconfirmed = [];
+
     /// <summary>The entries that the calls have named, and the directories above them.</summary>
     internal IEnumerable<(TreePath Path, bool IsDirectory)> Origins => _byOrigin.Keys;
-
-    /// <summary>Whether the sequence may contain or lack a deletion by an outside process.</summary>
-    internal bool MayHaveLosses { get; init; }
-
-    /// <summary>The history in which each <c>rmdir</c> of unknown outcome has failed, or null without one.</summary>
-    /// <remarks>It shows where existing entries are, but not who has removed the missing ones.</remarks>
-    internal NameHistory? IfDirectoriesRemain { get; init; }
 
     /// <summary>Returns the current path of any entry, which follows the nearest directory that has moved.</summary>
     /// <param name="path">The entry.</param>
@@ -28,11 +24,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
     internal static TreePath Trace(TreePath path, Func<TreePath, TreePath?> locate) =>
         path.IsEmpty ? path : locate(path) ?? Trace(path.Parent, locate).Child(path.Name.Span);
 
-    /// <param name="call">The call.</param>
-    /// <param name="outcome">The call's outcome.</param>
-    /// <param name="mayBeMispaired">Whether hints at its paths lack targets that no event supplies reliably.</param>
     /// <returns>False if the call concerns only files that aren't stored.</returns>
-    internal bool Replay(NameChange call, CallOutcome outcome, bool mayBeMispaired = false)
+    internal bool Replay(NameChange call, CallOutcome outcome)
     {
         if (call.IsRedundant)
         {
@@ -40,14 +33,6 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
 
         Entry entry = Resolve(call.Path, call.IsDirectory);
-        entry.Predecessor?.IsRenamedOnlyFromOutside &= call.Remover == Remover.Outside;
-        if (call is not ({ Remover: Remover.Outside, Target: null } or { IsDirectory: true }))
-        {
-            entry.Twin?.MayBeRemoved = true;
-            entry.IsGuessed |= mayBeMispaired;
-            entry.MayBeRemoved |= mayBeMispaired;
-        }
-
         if (call.Target is not { } target)
         {
             Remove(entry, call, outcome);
@@ -55,8 +40,6 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         else if (outcome != CallOutcome.NoEffect && !target.IsAtOrBelow(call.Path) && !call.Path.IsAtOrBelow(target))
         {
             Entry other = Resolve(target, call.IsDirectory);
-            other.IsGuessed |= mayBeMispaired && !call.IsDirectory;
-            other.Twin?.MayBeRemoved |= other.Twin != entry || call.IsExchange;
             if (call.IsExchange)
             {
                 Exchange(entry, other, outcome);
@@ -68,33 +51,24 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
                 return true;
             }
 
-            if (call is { IsHint: true, IsDirectory: false, IsTargetAnnounced: false })
-            {
-                // The hint may instead have followed the last deletion at this name.
-                (entry.IsMissing ? entry : entry.ReplacedMissing)?.MayBeRemoved = true;
-            }
-
             bool isOnlyOutside = !entry.IsRenamed || entry.IsRenamedOnlyFromOutside;
-            (Entry Source, Entry Replaced)? previous = entry.UnannouncedRename;
-            Entry next = Rename(entry, other, outcome);
-            if (call is { IsDirectory: false, IsTargetAnnounced: false })
-            {
-                // An exchange has the events of a rename and its reversal (vfs_rename in fs/namei.c).
-                entry.UnannouncedRename = (next, other);
-                if (previous is var (source, replaced) && source == other && !source.IsRenamed)
-                {
-                    (entry.IsGuessed, replaced.IsGuessed, next.Twin) = (true, true, entry);
-                }
-            }
-
+            Rename(entry, other, outcome);
             if (call.Remover == Remover.Outside)
             {
                 (entry.IsRenamedFromOutside, entry.IsRenamedOnlyFromOutside) = (true, isOnlyOutside);
-                next.Predecessor = entry;
             }
         }
 
         return call.IsDirectory || call.IsExchange || entry.IsStored;
+    }
+
+    /// <summary>Cancels the unconfirmed removal of each directory that exists, or has been created again.</summary>
+    internal void KeepDirectories(Predicate<TreePath> exists)
+    {
+        foreach (Entry entry in _unconfirmed.Where(each => each.IsInPlace && exists(each.Path)))
+        {
+            entry.Remover = null;
+        }
     }
 
     /// <summary>Returns the current path of a directory that was a rename's source or target, or else null.</summary>
@@ -119,24 +93,15 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
 
         Entry entry = published.Latest;
-        Entry? other = entry.IfFailed is { IsRenamed: true } or { Remover: not null } ? entry.IfFailed.Latest : null;
         return new EntryFate(entry.Path, FindRemover(entry))
         {
             IsRenamed = entry.IsRenamed,
             IsRenamedOnlyFromOutside = entry.IsRenamedOnlyFromOutside,
             IsConfirmed = entry.IsConfirmed,
-            MayHaveFailed = entry.MayHaveFailed,
-            IsGuessed = published.IsGuessed,
-            MayBeRemoved =
-                published.MayBeRemoved
-                || entry.MayBeRemoved
-                || other?.Remover is not null
-                || (entry != published && (entry.HasReplacedGuessed || (entry.IsGuessed && !published.IsGuessed))),
             IsUnlinked = published.IsUnlinked,
             IsReplaced = entry != published,
             IsTargetUnknown = entry.IsTargetUnknown,
             IsInOutsideRename = IsInOutsideRename(entry.Parent),
-            OtherPath = other is { IsTargetUnknown: false } ? other.Path : null,
         };
     }
 
@@ -166,7 +131,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         return null;
     }
 
-    private static void Remove(Entry entry, NameChange call, CallOutcome outcome)
+    private void Remove(Entry entry, NameChange call, CallOutcome outcome)
     {
         if (call.Remover == Remover.Outside)
         {
@@ -177,6 +142,11 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             entry.Vacate();
             entry.OnRenamed(outcome);
             entry.IsTargetUnknown = true;
+        }
+        else if (outcome == CallOutcome.Unknown && call is { IsDirectory: true, IsMove: false })
+        {
+            entry.Remover = call.Remover;
+            _unconfirmed.Add(entry);
         }
         else if (outcome != CallOutcome.NoEffect)
         {
@@ -196,27 +166,15 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
     }
 
-    // Returns the next entry at the old name.
-    private static Entry Rename(Entry entry, Entry replaced, CallOutcome outcome)
+    private static void Rename(Entry entry, Entry replaced, CallOutcome outcome)
     {
-        Entry next = entry.Vacate();
+        entry.Vacate();
         entry.PutAt(replaced.Parent!, replaced.Name);
         entry.OnRenamed(outcome);
-        entry.ReplacedMissing = replaced.IsMissing ? replaced : null;
         entry.IsStored |= replaced.IsStored;
-        entry.HasReplacedGuessed |= replaced.IsGuessed || replaced.HasReplacedGuessed;
 
         // The replacement's contents may never be published. A directory keeps what outside processes deleted from it.
         replaced.Replacement = entry;
-
-        // The supervisor reports the failure of only a directory's rename.
-        if (outcome == CallOutcome.Unknown && !entry.IsDirectory)
-        {
-            entry.IfFailed = next;
-            next.IsStored = entry.IsStored;
-        }
-
-        return next;
     }
 
     private static void Exchange(Entry one, Entry other, CallOutcome outcome)
@@ -266,6 +224,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         internal TreePath Path => Parent?.Latest.Path.Child(Name.Bytes.Span) ?? default;
 
+        internal bool IsInPlace => Parent!.Children![(Name, isDirectory)] == this;
+
         /// <summary>The entry that a rename has put in this one's place, and whose fate this one shares.</summary>
         internal Entry? Replacement { get; set; }
 
@@ -290,26 +250,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             }
         }
 
-        /// <summary>The next file at the old name. A call on that file suggests that the last rename failed.</summary>
-        internal Entry? IfFailed { get; set; }
-
-        /// <summary>
-        /// The entry that an outside process seems to have renamed from this name. The rename may instead belong to a
-        /// hint without a target, which then appears as a call on this entry.
-        /// </summary>
-        internal Entry? Predecessor { get; set; }
-
-        /// <summary>The entry that an outside process had removed from the last rename's target.</summary>
-        internal Entry? ReplacedMissing { get; set; }
-
-        /// <summary>The file that has got this one's name, if the last rename was an announced exchange.</summary>
+        /// <summary>The file that has got this one's name, if the last rename was an exchange.</summary>
         internal Entry? Partner { get; set; }
-
-        /// <summary>The file that has this name if its rename and the reversal were really an exchange.</summary>
-        internal Entry? Twin { get; set; }
-
-        /// <summary>The entries that the last rename has vacated and replaced, unless it was announced.</summary>
-        internal (Entry Source, Entry Replaced)? UnannouncedRename { get; set; }
 
         internal Remover? Remover { get; set; }
 
@@ -330,15 +272,6 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         internal bool IsConfirmed { get; private set; }
 
-        internal bool MayHaveFailed { get; private set; }
-
-        internal bool IsGuessed { get; set; }
-
-        /// <summary>Whether the files that share this one's fate may never have been replaced.</summary>
-        internal bool HasReplacedGuessed { get; set; }
-
-        internal bool MayBeRemoved { get; set; }
-
         internal bool IsUnlinked { get; set; }
 
         internal bool IsTargetUnknown { get; set; }
@@ -349,19 +282,12 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             (parent.Children ??= [])[(name, isDirectory)] = this;
         }
 
-        /// <summary>Leaves the name to a new entry, and returns that.</summary>
-        internal Entry Vacate()
-        {
-            var next = new Entry(null, isDirectory);
-            next.PutAt(Parent!, Name);
-            return next;
-        }
+        /// <summary>Leaves the name to a new entry.</summary>
+        internal void Vacate() => new Entry(null, isDirectory).PutAt(Parent!, Name);
 
         internal void OnRenamed(CallOutcome outcome)
         {
-            (IsRenamed, IsRenamedOnlyFromOutside, IsMissing, Remover, IfFailed) = (true, false, false, null, null);
-            (Partner, Twin, UnannouncedRename, MayHaveFailed) = (null, null, null, outcome == CallOutcome.Unknown);
-            ReplacedMissing = null;
+            (IsRenamed, IsRenamedOnlyFromOutside, IsMissing, Remover, Partner) = (true, false, false, null, null);
             IsConfirmed |= outcome == CallOutcome.Succeeded;
         }
     }

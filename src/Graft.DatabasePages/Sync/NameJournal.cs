@@ -15,7 +15,7 @@ internal static class NameJournal
         Rename,
         HiddenRename,
 
-        // Includes the remaining renames, whose hints may lack the target.
+        // Includes the renames to excluded paths, whose hints lack the target.
         Removal,
         HiddenRemoval,
         MoveWithoutTarget,
@@ -41,6 +41,8 @@ internal static class NameJournal
         SortPairs(changes, partners);
         List<(int Position, NameChange Change, CallOutcome Outcome)> calls = [];
         HashSet<(TreePath Path, TreePath? Target)> unexplained = [];
+        HashSet<NameChange> unpaired = [.. changes.Where((change, index) => change.IsMove && partners[index] < 0)];
+        NameChange? secondHalf = null;
         int earliest = 0;
         foreach ((int index, NameChange change) in changes.Index())
         {
@@ -55,11 +57,25 @@ internal static class NameJournal
                 int position = unexplained.Contains((change.Path, change.Target))
                     ? Math.Max(earliest, partner)
                     : earliest;
-                calls.Add(
-                    partner == Unpaired
-                        ? (position, change, Assess(change))
-                        : (position, change.CompleteWith(changes[partner]), CallOutcome.Succeeded)
-                );
+                calls.Add((position, change, partner == Unpaired ? Assess(change) : CallOutcome.Succeeded));
+            }
+            else if (
+                change.Reversal is { IsExchange: not false } pair
+                && partner == Unpaired
+                && unpaired.Contains(pair.Second)
+            )
+            {
+                earliest = change.Remover == Remover.Hidden ? index : earliest;
+                secondHalf = pair.Second;
+                unexplained.UnionWith([(change.Path, change.Target), (secondHalf.Path, secondHalf.Target)]);
+                if (pair.IsExchange is true)
+                {
+                    calls.Add((index, pair.ToExchange(), CallOutcome.Succeeded));
+                }
+            }
+            else if (change == secondHalf)
+            {
+                continue;
             }
             else if (partner == Unpaired || (change is { Remover: Remover.Hidden, IsMove: false } && partner < index))
             {
@@ -118,7 +134,8 @@ internal static class NameJournal
                 ? partners[exchange] == Unpaired
                 : changes[hint].IsExchange
                     && change + 1 < changes.Count
-                    && (!changes[change + 1].IsMove || changes[change + 1].Path != changes[change].Target);
+                    && (changes[change + 1].Path, changes[change + 1].Target)
+                        != (changes[change].Target, changes[change].Path);
     }
 
     // A late hint gets the last of the fitting events, because the earlier ones may have other causes.
@@ -150,19 +167,41 @@ internal static class NameJournal
     // Only their order shows which of several identical hints belongs to which event.
     private static void SortPairs(List<NameChange> changes, int[] partners)
     {
-        foreach (
-            IEnumerable<int> alike in Enumerable
-                .Range(0, changes.Count)
-                .Where(index => changes[index].IsHint && partners[index] != Unpaired)
-                .GroupBy(hint => (changes[hint].Path, changes[hint].IsDirectory, changes[hint].Target))
-        )
+        int[] hints = [.. Enumerable.Range(0, changes.Count).Where(i => changes[i].IsHint && partners[i] != Unpaired)];
+        var groups = hints
+            .GroupBy(KeyOf)
+            .ToDictionary(
+                static alike => alike.Key,
+                alike => (new Queue<int>(alike.Select(i => partners[i]).Order()), changes[alike.Last()].WasUnwatched)
+            );
+        Dictionary<TreePath, int> renamedAt = [];
+        foreach (int hint in hints)
         {
-            int[] events = [.. alike.Select(hint => partners[hint]).Order()];
-            foreach ((int hint, int change) in alike.Zip(events))
+            // The renames at one path run in the order of their hints. An earlier event belongs to an outside process,
+            // and was paired only because the hint's own event is missing.
+            (Queue<int> events, bool mayLackEvents) = groups[KeyOf(hint)];
+            (TreePath source, TreePath target) = (changes[hint].Path, changes[hint].Target ?? changes[hint].Path);
+            int earliest = Math.Max(renamedAt.GetValueOrDefault(source), renamedAt.GetValueOrDefault(target));
+            while (
+                mayLackEvents && events.TryPeek(out int early) && early < earliest && changes[early].Target is not null
+            )
+            {
+                partners[events.Dequeue()] = Unpaired;
+            }
+
+            partners[hint] = Unpaired;
+            if (events.TryDequeue(out int change))
             {
                 (partners[hint], partners[change]) = (change, hint);
+                if (changes[change].Target is not null)
+                {
+                    renamedAt[source] = renamedAt[target] = change;
+                }
             }
         }
+
+        (TreePath, bool, TreePath?) KeyOf(int hint) =>
+            (changes[hint].Path, changes[hint].IsDirectory, changes[hint].Target);
     }
 
     private static bool TryPair(List<NameChange> changes, int[] partners, int hint, int change)

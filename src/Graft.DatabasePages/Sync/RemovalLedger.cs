@@ -17,6 +17,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
     private readonly Lock _gate = new();
     private readonly List<NameChange> _changes = [];
+    private readonly ReversedRenames _reversals = new();
 
     // The paths that have more events than hints, or the reverse. They decide only when deletions become final.
     private readonly Dictionary<TreePath, Removal> _removals = [];
@@ -25,7 +26,6 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
     private readonly Dictionary<TreePath, NameChange> _awaited = [];
     private long _pass;
     private int _callCount;
-    private volatile bool _omitsTargets;
 
     // The last two hints, which further hints can turn into a rename.
     private (NameChange? Previous, NameChange? Last) _hints;
@@ -137,7 +137,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
                 _renamedSince.Add(target);
             }
 
-            (call.Target, call.IsExchange, call.IsTargetAnnounced) = (target, isExchange, true);
+            (call.Target, call.IsExchange, call.IsMove) = (target, isExchange, true);
             call.IsDirectory |= hint == FileHint.RenamingTo;
             _hints = default;
             _renamedSince.Add(call.Path);
@@ -145,19 +145,24 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         }
     }
 
-    /// <summary>Records that the supervisor announces a file's rename like a deletion.</summary>
-    internal void OnTargetsOmitted() => _omitsTargets = true;
+    /// <summary>Records that the last announced removal is a move to a path that isn't replicated.</summary>
+    internal void AnnounceMovingOut(TreePath path)
+    {
+        lock (_gate)
+        {
+            if (_hints.Last is { } last && last.Path == path)
+            {
+                last.IsMove = true;
+            }
+        }
+    }
 
-    /// <summary>Forgets a path's last announced exchange or directory rename, which may lack a target.</summary>
+    /// <summary>Forgets a path's last announced rename or exchange.</summary>
     internal void Retract(TreePath source)
     {
         lock (_gate)
         {
-            int index = _changes.FindLastIndex(call =>
-                call is { IsHint: true, IsRedundant: false }
-                && (call.IsDirectory || call.IsExchange)
-                && call.Path == source
-            );
+            int index = _changes.FindLastIndex(call => call is { IsHint: true, IsMove: true } && call.Path == source);
             if (index >= 0 && _changes[index].IsExchange)
             {
                 Remove(_changes.FindIndex(index, static call => call.IsRedundant));
@@ -212,6 +217,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         {
             Remover remover = Attribute(isDirectory ? HiddenCalls.RemoveDirectory : HiddenCalls.Unlink, mayBeHidden);
             var deletion = new NameChange(path, remover, _pass, time.GetTimestamp()) { IsDirectory = isDirectory };
+            _reversals.OnRemoved(deletion);
             Add(deletion, hints: -1, isIndependent ? Kind.DeletedIndependently : Kind.Deleted);
         }
     }
@@ -232,6 +238,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
                 IsTargetUnknown = mayLackTarget,
             };
             _hiddenMove = move.Remover == Remover.Hidden ? move : _hiddenMove;
+            _reversals.OnRemoved(move);
             Add(move, hints: -1, Kind.Deleted);
             _renamedSince.Add(path);
             return move;
@@ -244,8 +251,13 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         lock (_gate)
         {
             (move.Target, move.IsTargetUnknown) = (target, target is null);
-            move.IsTargetAnnounceable = isReplicated && !_omitsTargets;
+            move.IsTargetAnnounceable = isReplicated;
             _renamedSince.Add(move.Path);
+            if (isReplicated && !move.IsDirectory)
+            {
+                _reversals.OnRenamed(move, target!.Value);
+            }
+
             if (_removals.TryGetValue(move.Path, out Removal removal))
             {
                 _removals[move.Path] = removal with { Last = Kind.Renamed };
@@ -253,10 +265,11 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         }
     }
 
-    internal void OnCreated(TreePath path)
+    internal void OnCreated(TreePath path, bool isMoved)
     {
         lock (_gate)
         {
+            _reversals.OnCreated(path, isMoved);
             if (_removals.GetValueOrDefault(path) is { Last: Kind.DeletedIndependently } removal)
             {
                 _removals[path] = removal with { Last = Kind.Deleted };
@@ -280,10 +293,16 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
     /// <param name="mayLackEvents">Returns whether events at or below a path may have been missed.</param>
     /// <param name="isStored">Returns whether the tree or its trash has an entry for a path.</param>
-    internal void BeginPass(Func<TreePath, bool> mayLackEvents, Func<TreePath, bool> isStored)
+    /// <param name="findKind">Returns what a local path has now, or null if that can't be read.</param>
+    internal void BeginPass(
+        Func<TreePath, bool> mayLackEvents,
+        Func<TreePath, bool> isStored,
+        Func<TreePath, LocalKind?> findKind
+    )
     {
         lock (_gate)
         {
+            _reversals.Examine(mayLackEvents, findKind);
             if (_changes.Count >= pathsMax)
             {
                 Compact(mayLackEvents, isStored);
@@ -292,7 +311,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
             _pass++;
             _awaited.Clear();
             (NameChange, CallOutcome)[] calls = [.. Merge(mayLackEvents)];
-            _latest = History = Replay(calls, mayLackEvents);
+            _latest = History = Replay(calls);
             (_renamedSince, _rebuilds) = ([], 0);
             foreach ((NameChange call, CallOutcome outcome) in calls)
             {
@@ -302,6 +321,8 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
                     _awaited.Add(call.Path, call);
                 }
             }
+
+            History.KeepDirectories(path => findKind(path) == LocalKind.Directory);
         }
     }
 
@@ -321,7 +342,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
             if (!source.IsEmpty && _rebuilds < RebuildsPerPassMax)
             {
-                _latest = Replay([.. Merge(mayLackEvents)], mayLackEvents);
+                _latest = Replay([.. Merge(mayLackEvents)]);
                 (_renamedSince, _rebuilds) = ([], _rebuilds + 1);
             }
 
@@ -384,45 +405,15 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
             time.GetElapsedTime(timestamp) - Trash.QuietPeriod is var age && age > unpublished && age > TimeSpan.Zero;
     }
 
+    private static NameHistory Replay((NameChange Call, CallOutcome Outcome)[] calls)
+    {
+        var history = new NameHistory();
+        Array.ForEach(calls, each => history.Replay(each.Call, each.Outcome));
+        return history;
+    }
+
     private IEnumerable<(NameChange Change, CallOutcome Outcome)> Merge(Func<TreePath, bool> mayLackEvents) =>
         NameJournal.Merge(_changes, _droppedIn is null ? mayLackEvents : static _ => true);
-
-    private NameHistory Replay((NameChange Call, CallOutcome Outcome)[] calls, Func<TreePath, bool> mayLackEvents)
-    {
-        // A hint without a target fits any event at its path, so an unexplained rename may be the hint's own.
-        HashSet<TreePath?> doubtful = _omitsTargets
-            ?
-            [
-                .. calls
-                    .Select(static each => each.Call)
-                    .Where(static each => each is { Remover: Remover.Outside, Target: not null })
-                    .Concat(_changes.Where(HasGap))
-                    .SelectMany(static each => new TreePath?[] { each.Path, each.Target ?? each.Path }),
-            ]
-            : [];
-        bool mayHaveLosses =
-            _droppedIn is not null
-            || doubtful.Count > 0
-            || _changes.Exists(HasGap)
-            || Array.Exists(calls, static each => each.Call is { IsHint: false, Target: null });
-        (NameChange, CallOutcome)[] others = Array.FindAll(calls, static each =>
-            each is not ({ IsDirectory: true, Target: null }, CallOutcome.Unknown)
-        );
-        return Build(calls, others.Length < calls.Length ? Build(others, null) : null);
-
-        NameHistory Build((NameChange Call, CallOutcome Outcome)[] sequence, NameHistory? ifDirectoriesRemain)
-        {
-            var history = new NameHistory { MayHaveLosses = mayHaveLosses, IfDirectoriesRemain = ifDirectoriesRemain };
-            Array.ForEach(sequence, each => history.Replay(each.Call, each.Outcome, MayBeMispaired(each.Call)));
-            return history;
-        }
-
-        bool HasGap(NameChange change) =>
-            change.IsTargetUnknown || mayLackEvents(change.Path) || (change.Target is { } to && mayLackEvents(to));
-
-        bool MayBeMispaired(NameChange call) =>
-            _omitsTargets && (_droppedIn is not null || doubtful.Contains(call.Path) || doubtful.Contains(call.Target));
-    }
 
     // Forgets the calls on files that were never published, which accumulate while publications fail.
     private void Compact(Func<TreePath, bool> mayLackEvents, Func<TreePath, bool> isStored)
@@ -478,6 +469,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
     private void Forget(Predicate<NameChange> isObsolete)
     {
+        _reversals.Forget(isObsolete);
         if (_changes.RemoveAll(isObsolete) > 0)
         {
             _changes.TrimExcess();

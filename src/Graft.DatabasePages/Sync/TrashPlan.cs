@@ -10,7 +10,6 @@ internal sealed class TrashPlan
     private readonly ITreeReader _tree;
     private readonly TreeDraft _draft;
     private readonly ChangeTracker _tracker;
-    private readonly EntryInodes _inodes;
     private readonly Trash _trash;
     private readonly bool _keepsEntries;
     private readonly bool _delays;
@@ -43,7 +42,7 @@ internal sealed class TrashPlan
         bool wasRefused
     )
     {
-        (_tree, _draft, _tracker, _inodes, _trash) = (context.Tree, draft, tracker, inodes, trash);
+        (_tree, _draft, _tracker, _trash) = (context.Tree, draft, tracker, trash);
         _seen = new(() =>
             [.. from node in draft.Top.Walk() where node.File is not null select inodes.Find(node.Status.Inode)]
         );
@@ -205,35 +204,17 @@ internal sealed class TrashPlan
     private (Remover Remover, bool IsRenamed) JudgeFile(TreePath path, TreePath last, Remover ofParent)
     {
         EntryFate fate = History.Find(path, isDirectory: false);
-        bool isGuessed = fate.IsGuessed && History.MayHaveLosses;
-        bool isRenamed = isGuessed || fate.IsTargetUnknown || (fate.IsRenamed && fate.Path != last);
+        bool isRenamed = fate.IsTargetUnknown || (fate.IsRenamed && fate.Path != last);
 
         // A file that the application has deleted stands in for its replacement only at its own path.
         Remover remover =
             fate.IsUnlinked && isRenamed
                 ? Remover.Application
                 : FindRemover(fate, path, last, isDirectory: false, ofParent);
-        bool isAmbiguous = remover switch
-        {
-            Remover.Application => isGuessed || MayHaveMissedTarget(),
-            Remover.Outside => fate.MayBeRemoved || MayExist() || (isRenamed && LooksSaved()),
-            _ => true,
-        };
+        bool isAmbiguous = remover == Remover.Outside && (MayExist() || (isRenamed && LooksSaved()));
         return (isAmbiguous ? Remover.Hidden : remover, isRenamed);
 
-        // The rename may have failed because the file was gone.
-        bool MayHaveMissedTarget() =>
-            fate is { Remover: null, MayHaveFailed: true, IsReplaced: false }
-            && !_tracker.IsIgnored(fate.Path, isDirectory: false);
-
-        bool MayExist() =>
-            (fate.OtherPath is { } other && HasFile(other))
-            || (fate.IsTargetUnknown && _seen.Value.Contains(path))
-            || (
-                !fate.IsConfirmed
-                && FindNode(last) is { File: not null } node
-                && _inodes.Find(node.Status.Inode) == path
-            );
+        bool MayExist() => fate.IsTargetUnknown && _seen.Value.Contains(path);
 
         // An editor renames a file to a backup, writes the new version and deletes the backup.
         bool LooksSaved() =>
@@ -319,8 +300,7 @@ internal sealed class TrashPlan
             EntryFate fate = History.Find(path, isDirectory);
             if (fate.Remover is not null || (fate.IsRenamed && !isDirectory))
             {
-                bool isCertain = !fate.IsGuessed && (fate.Remover is not null || fate.IsConfirmed);
-                RemoveFromTrash(path, isCertain ? fate.Remover ?? Remover.Application : Remover.Hidden);
+                RemoveFromTrash(path, fate.Remover ?? Remover.Application);
             }
 
             if (isDirectory && fate.IsRenamed && !_removed.Contains(path) && !_doubted.Contains(path))

@@ -1,5 +1,4 @@
 using Graft.DatabasePages;
-using Graft.Supervisor;
 
 namespace Graft.Programs;
 
@@ -31,13 +30,4 @@ internal sealed record RunDatabases(
 
     /// <summary>Stages a file before it gets a path in the tree, given that path and the file's real path.</summary>
     internal Func<TreePath, byte[], CancellationToken, Task>? Stage { get; init; }
-
-    /// <summary>Records whether the supervisor announces the targets of files, which 0.5.0 doesn't.</summary>
-    internal void OnHello(MessageHeader hello)
-    {
-        if (hello.Flags != MessageHeader.Yes)
-        {
-            Hints?.Add(FileHint.OmittingTargets, 0, default);
-        }
-    }
 }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net.Sockets;
 using Graft.DatabasePages;
@@ -11,8 +10,6 @@ namespace Graft.Programs;
 /// <summary>One run of the application on this machine, including the supervisor process.</summary>
 internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
 {
-    private const int Protocol = 2;
-
     // The lease duration as a fraction of the election timeout. Allows for clock drift between machines, as Raft leases
     // do.
     private const double LeaseShare = 0.8;
@@ -234,7 +231,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                 "--home",
                 _options.Home,
                 "--protocol",
-                $"{Protocol}",
+                $"{SupervisorVersion.Protocol}",
                 "--rules",
                 $"{Databases.Machine.Rules}",
                 .. Databases.Rebuilt.SelectMany(static file => (string[])["--replicated", file]),
@@ -334,8 +331,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             switch (message.Kind)
             {
                 case SupervisorMessage.Hello:
-                    CheckVersion(message.Body.Span);
-                    Databases.OnHello(message.Header);
+                    SupervisorVersion.Check(message.Header, message.Body.Span, Databases.Hints is not null);
                     break;
                 case SupervisorMessage.Started:
                     _started.TrySetResult();
@@ -431,16 +427,6 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                     ? "A sync of the application's files could not be replicated."
                     : "The changes of a graft exec command may not be replicated.";
             Log.Warns(_logger, $"{problem} {refusal}");
-        }
-    }
-
-    private static void CheckVersion(ReadOnlySpan<byte> handshake)
-    {
-        if (BinaryPrimitives.ReadInt32LittleEndian(handshake) is not Protocol and int version)
-        {
-            throw new IOException(
-                $"The supervisor uses protocol version {version}, but this node requires version {Protocol}."
-            );
         }
     }
 

@@ -36,7 +36,7 @@ internal enum HintKind : ushort
     /// <summary>Follows the <see cref="Removing"/> of a directory, which older nodes still need.</summary>
     RemovingDirectory = 11,
 
-    /// <summary>The last announced rename or exchange of a directory from this path has failed.</summary>
+    /// <summary>The last announced rename or exchange from this path has failed.</summary>
     RenameFailed = 12,
 
     /// <summary>
@@ -47,4 +47,7 @@ internal enum HintKind : ushort
 
     /// <summary>The file or link of the preceding <see cref="Removing"/> gets this path.</summary>
     RenamingFileTo = 14,
+
+    /// <summary>The entry of the preceding <see cref="Removing"/> moves to a path that isn't replicated.</summary>
+    MovingOut = 15,
 }

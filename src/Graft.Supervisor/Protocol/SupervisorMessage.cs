@@ -6,7 +6,7 @@ namespace Graft.Supervisor;
 internal enum SupervisorMessage : byte
 {
     /// <summary>
-    /// Its flag means that the supervisor sends <see cref="HintKind.RenamingFileTo"/>. Older nodes ignore the flag.
+    /// Its flag means that the supervisor reports the target and the failure of every rename. Older nodes ignore it.
     /// </summary>
     Hello = 1,
     Pages = 2,

@@ -60,11 +60,13 @@ public sealed partial class DirectorySyncTests
         Assert.Equal("r/a=2 r/a.restored=1", await UndoWipeAsync());
     }
 
-    // The node observes the same if the rename has failed, and the application has then changed or deleted the file.
     [Theory]
     [InlineData(false, "r/a=2 r/a.restored=1")]
     [InlineData(true, "r/a=1")]
-    public async Task A_wipe_restores_a_file_whose_rename_seems_to_have_failed(bool isDeleted, string expected)
+    public async Task A_file_returns_although_its_rename_had_no_event_and_its_name_is_reused(
+        bool isDeleted,
+        string expected
+    )
     {
         ModelInode file = Write(_files.Root, [1], "a");
         await CommitAsync();
@@ -77,14 +79,14 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
 
         Assert.Equal(file.Number, next.Number);
-        Assert.Equal(isDeleted ? [] : [2], ListFailoverContents());
+        Assert.Equal(isDeleted ? [1] : [1, 2], ListFailoverContents());
         Assert.Equal(expected, await UndoWipeAsync());
     }
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_wipe_restores_a_file_whose_rename_failed_because_it_was_gone(bool isPublished)
+    public async Task A_file_whose_rename_failed_because_it_was_gone_returns(bool isPublished)
     {
         (ModelInode file, _) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
         await CommitAsync();
@@ -92,11 +94,32 @@ public sealed partial class DirectorySyncTests
         await (isPublished ? CommitAsync() : Task.CompletedTask);
         _files.Report(FileEventKind.Overflow, "");
 
-        SendHint(FileHint.Removing, "r/a");
-        SendHint(FileHint.RenamingFileTo, "r/b");
+        FailToRename("r/a", "r/b");
         await CommitAsync();
 
+        Assert.Equal([1, 2], ListFailoverContents());
         Assert.Equal("r/a=1 r/b=2", await UndoWipeAsync());
+    }
+
+    [Theory]
+    [InlineData("a", "r/b=2")]
+    [InlineData("b", "r/a=1")]
+    public async Task Only_the_applications_deletion_stays_after_a_failed_rename_without_events(
+        string deleted,
+        string expected
+    )
+    {
+        (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
+        await CommitAsync();
+        _files.Report(FileEventKind.Overflow, "");
+
+        FailToRename("r/a", "r/b");
+        Delete(deleted is "a" ? a : b);
+        _files.Delete(deleted is "a" ? b : a);
+        await CommitAsync();
+
+        Assert.Single(ListFailoverContents());
+        Assert.Equal(expected, await UndoWipeAsync());
     }
 
     [Theory]
@@ -104,39 +127,74 @@ public sealed partial class DirectorySyncTests
     [InlineData("r/a", true)]
     [InlineData("r/b", false)]
     [InlineData("r/b", true)]
-    public async Task A_wipe_restores_a_file_whose_exchange_was_not_announced(string deleted, bool isHidden)
+    public async Task A_file_whose_exchange_was_not_announced_returns(string deleted, bool isHidden)
     {
         (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
         await CommitAsync();
 
-        SendHint(FileHint.OmittingTargets, isHidden ? [] : [""]);
-        SendHint(FileHint.Removing, isHidden ? [] : ["r/a", "r/b"]);
         DuringHidden(isHidden ? HiddenCalls.Rename : HiddenCalls.None, () => _files.Exchange(a, b)());
         _files.Delete(_files.Find(deleted)!);
         await CommitAsync();
-        await _sync.Trash.IncludeAmbiguousAsync();
 
-        Assert.Equal([1, 2], (await RestoreContentsAsync()).Distinct());
+        Assert.Equal([1, 2], await RestoreContentsAsync());
     }
 
+    // Without the creation's event, the node can't know that b was vacant, and each name keeps its stored file.
     [Theory]
-    [InlineData(false, "")]
-    [InlineData(true, "r/a=1")]
-    public async Task A_hint_without_a_target_or_an_event_is_ambiguous_only_under_an_old_supervisor(
-        bool isOld,
+    [InlineData(false, false, "")]
+    [InlineData(false, true, "r/b=2")]
+    [InlineData(true, false, "r/a=1 r/b=2")]
+    [InlineData(true, true, "r/b=2")]
+    public async Task An_exchange_and_a_reversed_rename_do_not_mix_up_two_deletions(
+        bool isExchange,
+        bool overflows,
         string expected
     )
     {
+        (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
+        await CommitAsync();
+
+        Action swap = isExchange ? () => _files.Exchange(a, b)() : () => RenameAndReverse(a, "b");
+        swap();
+        if (overflows)
+        {
+            _files.Report(FileEventKind.Overflow, "");
+        }
+
+        _files.Delete(isExchange ? a : Write(_files.Root, [3], "b"));
+        Delete(_files.Find("r/a")!);
+        await CommitAsync();
+
+        Assert.Equal(expected.Count('='), ListFailoverContents().Length);
+        Assert.Equal(expected, await UndoWipeAsync());
+    }
+
+    [Fact]
+    public async Task A_file_returns_although_the_application_deleted_another_at_its_temporary_name()
+    {
         ModelInode file = Write(_files.Root, [1], "a");
         await CommitAsync();
-        SendHint(FileHint.OmittingTargets, isOld ? [""] : []);
+
+        RenameAndReverse(file, "b");
+        Delete(Write(_files.Root, [2], "b"));
+        _files.Delete(file);
+        await CommitAsync();
+
+        Assert.Equal([1], await RestoreContentsAsync());
+    }
+
+    [Fact]
+    public async Task A_wipe_does_not_undo_an_announced_deletion_that_had_no_event()
+    {
+        ModelInode file = Write(_files.Root, [1], "a");
+        await CommitAsync();
         _files.Report(FileEventKind.Overflow, "");
 
         Delete(file);
         await CommitAsync();
 
         Assert.Empty(ListFailoverContents());
-        Assert.Equal(expected, await UndoWipeAsync());
+        Assert.Equal("", await UndoWipeAsync());
     }
 
     [Theory]
@@ -297,7 +355,21 @@ public sealed partial class DirectorySyncTests
         Assert.Equal($"{file.Path}={file.Data[0]}", await UndoWipeAsync());
     }
 
-    // The hints are those of a failed rmdir and a rename.
+    [Fact]
+    public async Task A_failover_restores_a_file_below_a_directory_whose_rmdir_failed_without_events()
+    {
+        ModelInode file = Write(AddDirectory("d"), [1]);
+        await CommitAsync();
+        _files.Report(FileEventKind.Overflow, "");
+
+        _files.Delete(file);
+        SendHint(FileHint.Removing, "r/d");
+        SendHint(FileHint.RemovingDirectory, "r/d");
+        await CommitAsync();
+
+        Assert.Equal([1], await RestoreContentsAsync());
+    }
+
     [Fact]
     public async Task A_directory_that_was_moved_out_without_events_stays_deleted_although_its_successor_is_renamed()
     {
@@ -308,36 +380,27 @@ public sealed partial class DirectorySyncTests
 
         SendHint(FileHint.Removing, "r/d");
         SendHint(FileHint.RemovingDirectory, "r/d");
+        SendHint(FileHint.MovingOut, "r/d");
         _files.Rename(directory, _files.Root, "cache");
         RenameAsApplication(AddDirectory("d"), "old");
         await CommitAsync();
 
         Assert.Empty(ListFailoverContents());
+        Assert.Equal("", await UndoWipeAsync());
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task An_unrelated_rename_makes_no_call_of_an_old_supervisor_ambiguous(bool isOutsideRename)
+    private void FailToRename(string source, string target)
     {
-        (ModelInode big, ModelInode directory) = (WriteLarge(_files.Root, "big"), AddDirectory("d"));
-        (_, ModelInode other) = (Write(_files.Root, [1], "state"), Write(_files.Root, [], "other"));
-        await CommitAsync();
-        SendHint(FileHint.OmittingTargets, "");
-        int entries = 0;
-        _log.Applied = () => entries++;
+        SendHint(FileHint.Removing, source);
+        SendHint(FileHint.RenamingFileTo, target);
+        SendHint(FileHint.RenameFailed, source);
+    }
 
-        SendHint(FileHint.Removing, "r/big");
-        _files.Rename(big, _files.Root, "big2");
-        ModelInode saved = Write(_files.Root, [2], "temporary");
-        SendHint(FileHint.Removing, "r/temporary");
-        _files.Rename(saved, _files.Root, "state");
-        Array.ForEach<ModelInode>(isOutsideRename ? [other] : [], each => _files.Rename(each, _files.Root, "e"));
-        Array.ForEach<ModelInode>(isOutsideRename ? [] : [directory], each => RenameAsApplication(each, "e"));
-        await CommitAsync();
-
-        Assert.Equal(1, entries);
-        Assert.Equal($"r/big2={big.Data[0]} r/state=2", await UndoWipeAsync());
+    private void RenameAndReverse(ModelInode file, string temporary)
+    {
+        string name = file.Name;
+        _files.Rename(file, _files.Root, temporary);
+        _files.Rename(file, _files.Root, name);
     }
 
     // Returns the files that aren't empty, with their first bytes.

@@ -389,7 +389,7 @@ public sealed partial class DirectorySyncTests
         ledger.OnMovedFrom(TreePath.Of("r/a"), isDirectory: true, mayBeHidden: false, mayLackTarget: false);
         Remove("r/b/own", "r/3", "r/4");
 
-        ledger.BeginPass(static _ => false, path => stored.Contains(path));
+        ledger.BeginPass(static _ => false, path => stored.Contains(path), static _ => null);
 
         NameHistory history = ledger.History;
         Assert.Equal(TreePath.Of("r/b"), history.Locate(TreePath.Of("r/a")));

@@ -5,52 +5,21 @@ namespace Graft.DatabasePages.Tests.Simulated;
 // Renames whose hints lack a target, and renames without hints.
 public sealed partial class DirectorySyncTests
 {
-    [Theory]
-    [InlineData("renamed")]
-    [InlineData("excluded")]
-    [InlineData("exchanged")]
-    public async Task A_late_hint_without_a_target_does_not_explain_a_later_deletion(string call)
+    [Fact]
+    public async Task A_late_hint_without_a_target_does_not_explain_a_later_deletion()
     {
-        (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
+        (ModelInode a, _) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
         await CommitAsync();
-        _sync.Add(FileHint.OmittingTargets, 0, default);
-        if (call is "exchanged")
-        {
-            _files.Exchange(a, b)();
-            SendHint(FileHint.Removing, "r/a", "r/b");
-        }
-        else
-        {
-            _files.Rename(a, _files.Root, call is "renamed" ? "b" : "cache");
-            Write(_files.Root, [3], "a");
-            SendHint(FileHint.Removing, "r/a");
-        }
-
+        _files.Rename(a, _files.Root, "cache");
+        Write(_files.Root, [3], "a");
+        SendHint(FileHint.Removing, "r/a");
+        SendHint(FileHint.MovingOut, "r/a");
         await CommitAsync();
 
         _files.Delete(_files.Find("r/a")!);
         await CommitAsync();
 
         Assert.Equal(["r/a", "r/b"], await RestoreTrashAsync());
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Hints_without_targets_get_a_rename_and_a_deletion_in_their_order(bool isLate)
-    {
-        ModelInode file = Write(_files.Root, [1], "a");
-        await CommitAsync();
-        _sync.Add(FileHint.OmittingTargets, 0, default);
-
-        SendHint(FileHint.Removing, isLate ? [] : ["r/a"]);
-        _files.Rename(file, _files.Root, "b");
-        _files.Delete(Write(_files.Root, [2], "a"));
-        SendHint(FileHint.Removing, isLate ? ["r/a", "r/a"] : ["r/a"]);
-        _files.Delete(file);
-        await CommitAsync();
-
-        Assert.Equal([1], await RestoreContentsAsync());
     }
 
     [Theory]
@@ -116,6 +85,7 @@ public sealed partial class DirectorySyncTests
         TreePath path = TreePath.Of("r/d");
         ledger.Announce(path);
         ledger.AnnounceDirectory(path);
+        ledger.AnnounceMovingOut(path);
 
         ledger.Retract(path);
         Assert.Equal((0, false), (ledger.CallCount, ledger.HasRecent));
@@ -130,7 +100,7 @@ public sealed partial class DirectorySyncTests
     public void A_pass_replays_the_changes_again_only_for_a_few_renames(bool isRenamed, int expected)
     {
         var ledger = new RemovalLedger(_clock);
-        ledger.BeginPass(static _ => false, static _ => true);
+        ledger.BeginPass(static _ => false, static _ => true, static _ => null);
         HashSet<NameHistory> histories = [ledger.History];
 
         for (int i = 0; i < 100; i++)
@@ -173,6 +143,7 @@ public sealed partial class DirectorySyncTests
     {
         SendHint(FileHint.Removing, directory);
         SendHint(FileHint.RemovingDirectory, directory);
+        SendHint(FileHint.MovingOut, directory);
         SendHint(FileHint.RenameFailed, directory);
     }
 

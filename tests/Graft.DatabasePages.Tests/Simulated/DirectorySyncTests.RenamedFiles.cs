@@ -92,8 +92,7 @@ public sealed partial class DirectorySyncTests
             _files.Report(FileEventKind.Overflow, "");
         }
 
-        _sync.Add(FileHint.Removing, Parent, TreePath.Of("r/a"));
-        _sync.Add(FileHint.RenamingFileTo, Parent, TreePath.Of("r/denied"));
+        FailToRename("r/a", "r/denied");
         Action<ModelInode> change = then switch
         {
             "deleted" => Delete,
@@ -149,7 +148,7 @@ public sealed partial class DirectorySyncTests
             Array.ForEach(paths[1..], target => ledger.AnnounceTarget(target, FileHint.RenamingFileTo));
         }
 
-        ledger.BeginPass(static _ => true, static path => path.ToString() is "r/kept" or "r/gone");
+        ledger.BeginPass(static _ => true, static path => path.ToString() is "r/kept" or "r/gone", static _ => null);
 
         Assert.Equal(6, ledger.CallCount);
         Assert.Equal((Remover.Outside, Remover.Application), (FindRemover("r/kept"), FindRemover("r/gone")));

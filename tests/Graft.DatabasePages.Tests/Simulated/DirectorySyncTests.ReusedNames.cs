@@ -166,6 +166,7 @@ public sealed partial class DirectorySyncTests
     [InlineData(1653)]
     [InlineData(1770)]
     [InlineData(1809)]
+    [InlineData(2346)]
     [InlineData(2490)]
     [InlineData(3692)]
     [InlineData(4702)]
@@ -176,7 +177,10 @@ public sealed partial class DirectorySyncTests
     [InlineData(11201)]
     [InlineData(14709)]
     [InlineData(14973)]
+    [InlineData(18249)]
     [InlineData(19568)]
+    [InlineData(20580)]
+    [InlineData(21996)]
     [InlineData(23128)]
     [InlineData(26385)]
     [MemberData(nameof(CallSeeds))]
@@ -186,13 +190,7 @@ public sealed partial class DirectorySyncTests
         (bool overflows, bool hasLateHints) = (seed % 2 == 0, seed % 3 == 0);
         Queue<(FileHint Hint, string Path)> hints = [];
         bool hasRareCalls = seed % 7 < 3;
-        bool isOldSupervisor = hasRareCalls && seed % 5 < 2;
-        var model = new RestorationModel(_files, isOldSupervisor);
-        if (isOldSupervisor)
-        {
-            _sync.Add(FileHint.OmittingTargets, 0, default);
-        }
-
+        var model = new RestorationModel(_files);
         List<string> steps = [];
         int calls = 0;
         _files.Interleave = _ => Assert.InRange(++calls, 1, 1_000_000);
@@ -245,8 +243,8 @@ public sealed partial class DirectorySyncTests
                     break;
                 case 22 when any.Kind == LocalKind.File:
                     steps.Add($"exclude {any.Path}");
-                    model.OnCall(any, null, Remover.Application, mayLackEvent: _sync.IsScanPending());
-                    Announce((FileHint.Removing, any.Path));
+                    model.OnCall(any, null, Remover.Application);
+                    Announce((FileHint.Removing, any.Path), (FileHint.MovingOut, any.Path));
                     _files.Rename(any, _files.Root, "cache");
                     _files.Delete(any);
                     break;
@@ -259,13 +257,18 @@ public sealed partial class DirectorySyncTests
                 case 24 or 25 when any.Kind == LocalKind.File && canMove && !_sync.IsScanPending():
                     SendHints();
                     steps.Add($"outside mv {any.Path} {target}");
-                    model.OnCall(any, target, Remover.Outside, mayLackEvent: false);
+                    model.OnCall(any, target, Remover.Outside);
                     _files.Rename(any, parent, name);
+                    break;
+                case 24 or 25 when any.Kind == LocalKind.File && canMove:
+                    steps.Add($"failed mv {any.Path} {target}");
+                    Announce((FileHint.Removing, any.Path), (FileHint.RenamingFileTo, target));
+                    Announce((FileHint.RenameFailed, any.Path));
                     break;
                 case >= 20 and < 23 when any.Kind == LocalKind.Directory && any != _files.Root:
                     steps.Add($"failed move out {any.Path}");
                     Announce((FileHint.Removing, any.Path), (FileHint.RemovingDirectory, any.Path));
-                    Announce((FileHint.RenameFailed, any.Path));
+                    Announce((FileHint.MovingOut, any.Path), (FileHint.RenameFailed, any.Path));
                     break;
             }
 
@@ -286,12 +289,7 @@ public sealed partial class DirectorySyncTests
             bool isDirectory = inode.Kind == LocalKind.Directory;
             await (isHidden ? WaitForHiddenCallAsync() : Task.CompletedTask);
             steps.Add($"{(isHidden ? "hidden " : "")}{(target is null ? "rm" : "mv")} {inode.Path} {target}");
-            model.OnCall(
-                inode,
-                target,
-                isHidden ? Remover.Hidden : Remover.Application,
-                mayLackEvent: _sync.IsScanPending()
-            );
+            model.OnCall(inode, target, isHidden ? Remover.Hidden : Remover.Application);
             if (isHidden)
             {
                 HiddenCalls removal = isDirectory ? HiddenCalls.RemoveDirectory : HiddenCalls.Unlink;
@@ -305,7 +303,7 @@ public sealed partial class DirectorySyncTests
                 hints.Enqueue((FileHint.RemovingDirectory, inode.Path));
             }
 
-            if (target is not null && (isDirectory || !isOldSupervisor))
+            if (target is not null)
             {
                 hints.Enqueue((isDirectory ? FileHint.RenamingTo : FileHint.RenamingFileTo, target));
             }
@@ -338,7 +336,7 @@ public sealed partial class DirectorySyncTests
             }
 
             Announce((FileHint.Removing, one.Path), (FileHint.Removing, other.Path));
-            Announce(isOldSupervisor ? [] : [(FileHint.Exchanging, other.Path)]);
+            Announce((FileHint.Exchanging, other.Path));
             _files.Exchange(one, other)();
         }
 

@@ -9,18 +9,15 @@ namespace Graft.DatabasePages.Tests.Simulated;
 /// both rules apply to both kinds of restoration.
 /// </remarks>
 /// <param name="files">The file system.</param>
-/// <param name="isOldSupervisor">Whether the hints of files lack their targets.</param>
-internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervisor)
+internal sealed class RestorationModel(ModelFileSystem files)
 {
     private readonly Dictionary<byte, TrackedFile> _files = [];
 
-    // The files and sources of the unpublished calls under the old supervisor, whose hints fit any event at their path.
-    private readonly HashSet<TrackedFile> _withoutTarget = [];
-    private readonly HashSet<string> _sources = [];
-    private bool _mayBeMispaired;
+    // The unpublished exchanges and reversed renames without hints: their files, and the path that tells them apart.
+    private readonly List<(TrackedFile[] Files, string Path)> _reversals = [];
 
     /// <summary>Precedes the application's deletion, or any process's rename.</summary>
-    internal void OnCall(ModelInode inode, string? target, Remover caller, bool mayLackEvent)
+    internal void OnCall(ModelInode inode, string? target, Remover caller)
     {
         string source = inode.Path;
         if (inode.Kind == LocalKind.Directory)
@@ -34,11 +31,7 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
                         Move(each.Published),
                         Move(each.Stored)
                     );
-                    (each.Unconfirmed, each.Previous, each.Twin) = (
-                        Move(each.Unconfirmed),
-                        Move(each.Previous),
-                        Move(each.Twin)
-                    );
+                    each.Previous = Move(each.Previous);
                     each.LostPaths.UnionWith(each.IsLost ? [each.Path] : []);
                 }
                 else if (each.IsLost && caller == Remover.Application)
@@ -51,40 +44,34 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
             return;
         }
 
-        TrackedFile file = Touch(inode, caller);
+        TrackedFile file = _files[inode.Data[0]];
         if (target is null)
         {
             file.IsDeleted = true;
             file.IsAmbiguous |= caller == Remover.Hidden;
 
             // This equals a rename over the file, whose stored contents return if that path is then lost.
-            if (file.Partner is { } partner)
+            if (file.Partner is { } partner && caller == Remover.Application)
             {
                 partner.Replaced.AddRange([file, .. file.Replaced]);
                 file.Replaced.ForEach(each => each.MayReturn |= partner.IsLost);
-                file.MayReturn |= partner.IsLost && file.Published == partner.Path;
+                file.IsUnlinked = true;
                 file.MayReturnAfterWipe |= file.Published == partner.Path;
             }
 
             return;
         }
 
-        bool isAnnounced = caller == Remover.Application && !isOldSupervisor;
         TrackedFile? replaced = files.Find(target) is { } other ? _files[other.Data[0]] : null;
         file.Replaced.AddRange(replaced is null ? [] : [replaced, .. replaced.Replaced]);
-        foreach (TrackedFile each in _files.Values.Where(each => each.Twin == target && each != file))
+        _reversals.FindAll(each => each.Path == target).ForEach(each => GiveUp(each.Files));
+        if (file.Previous == target && caller != Remover.Application)
         {
-            each.IsAmbiguous = true;
+            _reversals.Add(([file, .. file.Replaced], source));
         }
 
-        if (!isAnnounced && file.Previous == target)
-        {
-            // A rename and its reversal look like an exchange.
-            (file.Twin, file.IsSwapped) = (source, true);
-        }
-
-        (file.Path, file.Partner, file.Previous) = (target, null, isAnnounced ? null : source);
-        (file.Unconfirmed, file.IsRenamedFromOutside) = (mayLackEvent ? source : null, caller == Remover.Outside);
+        (file.Path, file.Partner, file.Previous) = (target, null, caller == Remover.Application ? null : source);
+        file.IsRenamedFromOutside = caller == Remover.Outside;
 
         bool IsInside(string? path) => path?.StartsWith($"{source}/", StringComparison.Ordinal) == true;
 
@@ -94,24 +81,12 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
     /// <summary>Precedes the application's exchange of two files.</summary>
     internal void OnExchange(ModelInode first, ModelInode second, Remover caller)
     {
-        (TrackedFile one, TrackedFile other) = (Touch(first, caller), Touch(second, caller));
-        bool isAnnounced = caller == Remover.Application && !isOldSupervisor;
-        foreach (
-            (TrackedFile file, TrackedFile partner, string path) in new[]
-            {
-                (one, other, second.Path),
-                (other, one, first.Path),
-            }
-        )
+        (TrackedFile one, TrackedFile other) = (_files[first.Data[0]], _files[second.Data[0]]);
+        (one.Path, one.Partner, one.Previous) = (second.Path, other, null);
+        (other.Path, other.Partner, other.Previous) = (first.Path, one, null);
+        if (caller != Remover.Application)
         {
-            (file.Path, file.Partner, file.Previous, file.Unconfirmed) = (
-                path,
-                isAnnounced ? partner : null,
-                null,
-                null
-            );
-            file.IsSwapped |= !isAnnounced;
-            file.IsAmbiguous |= !isAnnounced;
+            _reversals.Add(([one, other, .. one.Replaced, .. other.Replaced], second.Path));
         }
     }
 
@@ -121,8 +96,7 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
         foreach (ModelInode inode in top.Walk().Where(static each => each.Kind == LocalKind.File))
         {
             // The files that it has replaced may return, because their replacement isn't published.
-            TrackedFile file = isDuringHiddenCall ? Touch(inode, Remover.Hidden) : _files[inode.Data[0]];
-            _mayBeMispaired |= _sources.Contains(inode.Path);
+            TrackedFile file = _files[inode.Data[0]];
             (file.IsLost, file.IsAmbiguous) = (true, file.IsAmbiguous || isDuringHiddenCall);
             file.LostPaths.Add(file.Path);
             file.Replaced.ForEach(each => each.MayReturn |= !each.IsDeleted || each.Published == file.Path);
@@ -140,11 +114,8 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
                 each.IsSuperseded |=
                     each.Path == inode.Path || (each.IsAmbiguous && each.LostPaths.Contains(inode.Path));
 
-                // Without an event, a file with the old name and inode number looks as if the rename had failed.
                 // An editor also leaves a new file at the old name.
-                each.IsAmbiguous |=
-                    each.Published == inode.Path
-                    && ((each.Number == inode.Number && !each.HadEvents) || each.IsRenamedFromOutside);
+                each.IsAmbiguous |= each.Published == inode.Path && each.IsRenamedFromOutside;
             }
         }
     }
@@ -152,34 +123,32 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
     /// <param name="mayLackEvents">Whether any events since the previous publication may have been lost.</param>
     internal void OnPublished(bool mayLackEvents)
     {
+        GiveUp(_reversals.Where(_ => mayLackEvents).SelectMany(static each => each.Files));
+        _reversals.Clear();
         foreach (TrackedFile file in _files.Values)
         {
-            file.IsAmbiguous |= (mayLackEvents || _mayBeMispaired) && _withoutTarget.Contains(file);
             if (file is { IsLost: true, Published: { } path })
             {
-                (file.Stored, file.IsRequired) = (path, true);
+                (file.Stored, file.IsRequired) = (path, !file.IsSwapped);
             }
+
+            file.MayReturn |= file.IsUnlinked && _files.Values.Any(each => each.IsLost && each.Path == file.Published);
 
             // The files that it has replaced share its fate.
             foreach (TrackedFile each in file.Replaced.Append(file))
             {
-                each.MayReturnAfterWipe |= file.IsAmbiguous || file.IsSwapped;
+                each.MayReturnAfterWipe |= file.IsAmbiguous;
             }
 
-            // After an unannounced exchange, a lost name returns with its stored contents, although they have moved.
-            file.MayReturn |= file is { IsSwapped: true, IsDeleted: false };
-            (file.Published, file.Unconfirmed, file.Previous, file.Twin, file.Partner) = (null, null, null, null, null);
-            (file.IsAmbiguous, file.IsSwapped) = (file.IsAmbiguous && file.IsLost, false);
-            (file.HadEvents, file.IsRenamedFromOutside) = (true, false);
+            (file.MayReturn, file.IsSwapped) = (file.MayReturn || file.IsSwapped, false);
+            (file.Published, file.Previous, file.Partner) = (null, null, null);
+            (file.IsAmbiguous, file.IsRenamedFromOutside) = (file.IsAmbiguous && file.IsLost, false);
             file.Replaced.Clear();
         }
 
-        _withoutTarget.Clear();
-        _sources.Clear();
-        _mayBeMispaired = false;
         foreach (ModelInode inode in ListFiles())
         {
-            (_files[inode.Data[0]].Published, _files[inode.Data[0]].Number) = (inode.Path, inode.Number);
+            _files[inode.Data[0]].Published = inode.Path;
         }
     }
 
@@ -203,19 +172,13 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
                 + $"[{string.Join(' ', revived)}], leaving [{string.Join(' ', found)}]";
     }
 
-    private TrackedFile Touch(ModelInode inode, Remover caller)
+    // Nothing shows whether these files were exchanged, so they count as overwritten.
+    private static void GiveUp(IEnumerable<TrackedFile> swapped)
     {
-        // If a rename had no event, a call at its source is indistinguishable from a retry after the rename failed.
-        foreach (TrackedFile each in _files.Values)
+        foreach (TrackedFile file in swapped)
         {
-            each.IsAmbiguous |= each.Unconfirmed == inode.Path || each.Twin == inode.Path;
+            file.IsSwapped = true;
         }
-
-        TrackedFile file = _files[inode.Data[0]];
-        _withoutTarget.UnionWith(isOldSupervisor ? [file] : []);
-        _sources.UnionWith(caller == Remover.Application ? [inode.Path] : []);
-        _mayBeMispaired |= caller == Remover.Outside;
-        return file;
     }
 
     private IEnumerable<ModelInode> ListFiles() => files.Walk().Where(static each => each.Kind == LocalKind.File);
@@ -233,35 +196,24 @@ internal sealed class RestorationModel(ModelFileSystem files, bool isOldSupervis
         /// <summary>The values of <see cref="Path"/> since the file was lost.</summary>
         internal HashSet<string> LostPaths { get; } = [];
 
-        /// <summary>The source of the last rename, if that is unpublished and may have had no event.</summary>
-        internal string? Unconfirmed
-        {
-            get;
-            set => (field, HadEvents) = (value, HadEvents && value is null);
-        }
-
         /// <summary>The source of the last rename, if that is unpublished and no hint has its target.</summary>
         internal string? Previous { get; set; }
 
-        /// <summary>The path from which such a rename was reversed.</summary>
-        internal string? Twin { get; set; }
-
-        /// <summary>The other file, if the last rename was an announced exchange.</summary>
+        /// <summary>The other file, if the last rename was an exchange.</summary>
         internal TrackedFile? Partner { get; set; }
-
-        internal bool HadEvents { get; set; }
 
         internal bool IsRenamedFromOutside { get; set; }
 
         internal bool IsSwapped { get; set; }
-
-        internal ulong Number { get; set; }
 
         internal List<TrackedFile> Replaced { get; } = [];
 
         internal bool IsLost { get; set; }
 
         internal bool IsDeleted { get; set; }
+
+        /// <summary>Whether the file was deleted right after an exchange.</summary>
+        internal bool IsUnlinked { get; set; }
 
         /// <summary>Whether another history with the same hints and events gives the file a different fate.</summary>
         internal bool IsAmbiguous { get; set; }

@@ -163,20 +163,6 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
         Assert.Equal([FileHint.PromotedEmpty], _hints);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Only_a_hello_without_the_flag_shows_that_hints_lack_their_targets(bool hasFlag)
-    {
-        var databases = new RunDatabases(_machine, [], [], _ => this, _events.Add) { Hints = this };
-        ushort flags = (ushort)(hasFlag ? MessageHeader.Yes : 0);
-        _hints.Clear();
-
-        databases.OnHello(new MessageHeader(0, (byte)SupervisorMessage.Hello, 0, flags, 1));
-
-        Assert.Equal(hasFlag ? [] : [FileHint.OmittingTargets], _hints);
-    }
-
     [Fact]
     public async Task An_audit_fails_if_any_part_differs()
     {

@@ -77,7 +77,7 @@ public sealed class HintTests : IDisposable
 
         Assert.Equal(MessageHeader.Yes, node.HelloFlags);
         Assert.Equal(
-            ["Removing site/a", "RenamingFileTo site/b", "Removing site/b"],
+            ["Removing site/a", "RenamingFileTo site/b", "Removing site/b", "MovingOut site/b"],
             node.Hints.Select(static hint => $"{hint.Kind} {hint.Path}")
         );
     }
@@ -128,12 +128,15 @@ public sealed class HintTests : IDisposable
                 "Removing site/c",
                 "RenamingTo site/d",
                 "Removing site/d",
+                "MovingOut site/d",
                 "Removing site/e",
                 "Removing site/f",
                 "Exchanging site/f",
                 "Removing site/g",
+                "MovingOut site/g",
                 "RenameFailed site/g",
                 "Removing site/g",
+                "MovingOut site/g",
                 "RenameFailed site/g",
                 "Removing site/g",
             ],

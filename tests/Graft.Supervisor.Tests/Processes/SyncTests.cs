@@ -398,6 +398,41 @@ public sealed class SyncTests : IDisposable
     }
 
     [Theory]
+    [InlineData("data/b")]
+    [InlineData("outside")]
+    public void A_failed_rename_of_a_file_is_retracted_although_another_process_deletes_the_file(string target)
+    {
+        using NodeDouble node = Start();
+
+        // The child spins after its rename, so nothing shows that the call has ended.
+        string outcome = node.Ask(
+            "symlink('x', 'data/a'); m = mmap.mmap(-1, 2); spin = lambda i: all(iter(lambda: not m[i], False)); "
+                + $"fork() or (libc.renameat2(-100, b'data/a', -100, b'{target}', 1 << 30), m.write(b'x'), spin(1), "
+                + "_exit(0)); spin(0); unlink('data/a'); m[1] = 1; wait(); "
+                + $"symlink('x', 'data/c'); rename('data/c', '{target}'); fsync(open('data', O_RDONLY))"
+        );
+
+        Assert.Equal("ok", outcome);
+        Assert.Equal(
+            ["Removing data/a", "RenameFailed data/a", "Removing data/a", "Removing data/c"],
+            node.Hints.Where(static hint => hint.Kind is HintKind.Removing or HintKind.RenameFailed)
+                .Select(static hint => $"{hint.Kind} {hint.Path}")
+        );
+    }
+
+    [Fact]
+    public void A_rename_has_failed_if_its_target_remains_although_its_source_is_gone()
+    {
+        string target = Path.Join(_folder.Folder, "target");
+        File.WriteAllText(target, "");
+        byte[] path = System.Text.Encoding.UTF8.GetBytes(target);
+        Assert.True(Linux.TryExamine([.. path, 0], isLink: true, out FileStatus status));
+        var rename = new RunningRename([.. path, .. "-gone"u8], path, default, static () => { });
+
+        Assert.Equal((true, false), (rename.HasMoved(), (rename with { Replaced = status.Identity }).HasMoved()));
+    }
+
+    [Theory]
     [InlineData("rename('data/p/a', 'data/c')", true)]
     [InlineData("rename('data/p', 'data/c')", false)]
     [InlineData("rmdir('data/p/a')", true)]

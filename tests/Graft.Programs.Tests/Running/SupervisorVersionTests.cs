@@ -1,0 +1,24 @@
+using Graft.Supervisor;
+
+namespace Graft.Programs.Tests;
+
+public sealed class SupervisorVersionTests
+{
+    [Theory]
+    [InlineData(false, false, false)]
+    [InlineData(false, true, true)]
+    [InlineData(true, true, false)]
+    public void An_older_supervisor_is_refused_only_with_replicated_directories(
+        bool isCurrent,
+        bool hasDirectories,
+        bool isRefused
+    )
+    {
+        var hello = new MessageHeader(0, (byte)SupervisorMessage.Hello, 0, (ushort)(isCurrent ? 1 : 0), 1);
+
+        Exception? refusal = Record.Exception(() => SupervisorVersion.Check(hello, [2, 0, 0, 0], hasDirectories));
+
+        Assert.Equal(isRefused, refusal is not null);
+        Assert.Equal(isRefused, refusal?.Message.Contains("Restart the node", StringComparison.Ordinal) == true);
+    }
+}
