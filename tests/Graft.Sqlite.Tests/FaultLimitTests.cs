@@ -131,12 +131,10 @@ public sealed class FaultLimitTests : IDisposable
         Assert.Null(file.FindFault());
     }
 
-    [Theory]
-    [InlineData("UPDATE t SET c = 5 WHERE id = 1000;")]
-    [InlineData("CREATE VIRTUAL TABLE r USING rtree(id, x, y); INSERT INTO r VALUES (1, 2, 3); DELETE FROM r_rowid;")]
-    public async Task A_node_keeps_its_database_if_fixing_the_nulls_reveals_a_loaded_fault(string hidden)
+    [Fact]
+    public async Task A_node_keeps_its_database_if_fixing_the_nulls_reveals_a_value_of_the_wrong_type()
     {
-        Make(100, hidden, isDamaged: false);
+        Make(100, "UPDATE t SET c = 5 WHERE id = 1000;", isDamaged: false);
         await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
             options with
             {
@@ -181,29 +179,30 @@ public sealed class FaultLimitTests : IDisposable
     }
 
     [Fact]
-    public void Released_rule_sets_refuse_to_load_a_value_of_the_wrong_type_and_later_ones_warn()
+    public void Every_rule_set_refuses_to_load_a_value_that_an_update_would_convert()
     {
         Make(0, "UPDATE t SET c = 5;", isDamaged: false);
+
         using SqliteConnection loaded = Open();
-        List<string> warnings = [];
 
-        string? refusal = LoadedDatabase.Refuse(loaded, RuleSets.Seventh, SqlErrors.Standard, true, out _, warnings);
-
-        Assert.Null(refusal);
-        Assert.Contains(Mistyped, Assert.Single(warnings), StringComparison.Ordinal);
-        Assert.All(RuleSets.All.Where(static rules => rules.Number <= 6), rules =>
+        Assert.All(RuleSets.All, rules =>
             Assert.Contains(Mistyped, LoadedDatabase.Refuse(loaded, rules), StringComparison.Ordinal)
         );
     }
 
     [Fact]
-    public void Values_of_the_wrong_type_do_not_hide_a_damaged_index()
+    public void Values_of_the_wrong_type_do_not_hide_damage_from_a_quick_check()
     {
-        Make(0, "UPDATE t SET c = 5;");
+        Make(
+            0,
+            "UPDATE t SET c = 5; CREATE VIRTUAL TABLE r USING rtree(id, x, y); INSERT INTO r VALUES (1, 2, 3); "
+                + "DELETE FROM r_rowid;"
+        );
 
-        using DatabaseFile file = DatabaseFile.Open(_path);
+        using SqliteConnection stored = Open();
 
-        Assert.Equal(Damage, file.FindFault());
+        Assert.StartsWith("In RTree ", StoredDataCheck.Verdict(stored), StringComparison.Ordinal);
+        Assert.StartsWith("In RTree ", ExternalFile.FindFault(_path, library: null, out _), StringComparison.Ordinal);
     }
 
     private Task<byte[]> ReadFileAsync() => File.ReadAllBytesAsync(_path, TestContext.Current.CancellationToken);

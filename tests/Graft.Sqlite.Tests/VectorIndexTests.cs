@@ -294,6 +294,11 @@ public sealed class VectorIndexTests : IDisposable
         "'CREATE INDEX i ON t(libsql_vector_idx(e)) WHERE vector_extract(e) NOTNULL' WHERE name='i'",
         "unknown function"
     )]
+    [InlineData(
+        "INSERT INTO t(v) VALUES (1)",
+        "replace(sql, 'INTEGER', 'TEXT')",
+        "(NUMERIC value in t.v), as after libSQL's ALTER COLUMN"
+    )]
     public void A_libsql_file_that_cannot_be_converted_is_reported(string sql, string schema, string error)
     {
         string original = MakePlain(

@@ -210,7 +210,7 @@ internal static class RuleSets
         CopiesDatabases = true,
         FiltersExtensions = true,
         ChecksPastIgnoredFaults = true,
-        LoadsMistypedValues = true,
+        LoadsMistypedBlobs = true,
     };
 
     /// <summary>All rule sets in this build, oldest first.</summary>

@@ -445,10 +445,10 @@ internal sealed record SqlRules
     public bool ChecksPastIgnoredFaults { get; init; }
 
     /// <summary>
-    /// A load accepts values that don't match their column's type, because a backup may contain them. Earlier sets
-    /// reject the file if their check finds one.
+    /// A load accepts other values in a <c>BLOB</c> column of a <c>STRICT</c> table, because plain SQL can store them
+    /// and a backup may contain them. Earlier sets reject the file.
     /// </summary>
-    public bool LoadsMistypedValues { get; init; }
+    public bool LoadsMistypedBlobs { get; init; }
 
     /// <summary>The default database has the setting <see cref="DefaultMaxSize"/>.</summary>
     public bool HasDefaultMaxSize { get; init; }

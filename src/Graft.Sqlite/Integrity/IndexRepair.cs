@@ -81,7 +81,6 @@ internal static class IndexRepair
     /// </param>
     /// <param name="hasBuilt">Whether indexes were rebuilt.</param>
     /// <param name="warnings">Receives a line for each inconsistent index that is rebuilt.</param>
-    /// <param name="onMistyped">Receives each accepted value of the wrong type.</param>
     /// <returns>
     /// The reason for rejecting the database, which depends only on the file's bytes; null if the database is accepted.
     /// </returns>
@@ -92,8 +91,7 @@ internal static class IndexRepair
         SqlErrors errors,
         bool builds,
         out bool hasBuilt,
-        List<string>? warnings = null,
-        Action<string>? onMistyped = null
+        List<string>? warnings = null
     )
     {
         hasBuilt = false;
@@ -103,7 +101,7 @@ internal static class IndexRepair
         }
 
         // After an incomplete check, any index may be inconsistent, so all are rebuilt.
-        (List<string> faults, string? whyIncomplete) = IntegrityCheck.Faults(loaded, rules, onMistyped: onMistyped);
+        (List<string> faults, string? whyIncomplete) = IntegrityCheck.Faults(loaded, imported: rules);
         if (faults.Count == 0 && (whyIncomplete is null || !builds))
         {
             return null;

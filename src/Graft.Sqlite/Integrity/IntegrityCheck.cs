@@ -71,20 +71,18 @@ internal static class IntegrityCheck
     /// The rule set, if an entry's result depends on a check of a node's own data
     /// (<see cref="SqlRules.ChecksPastIgnoredFaults"/>).
     /// </param>
-    /// <param name="onMistyped">Receives each value of the wrong type that doesn't count as a problem.</param>
     /// <inheritdoc cref="Verdict" path="/exception"/>
     internal static CheckResult Faults(
         SqliteConnection connection,
         SqlRules? imported = null,
-        SqlRules? rules = null,
-        Action<string>? onMistyped = null
+        SqlRules? rules = null
     ) =>
         FaultsOf(
             connection,
             "integrity_check",
             imported,
             rules ?? imported,
-            IgnoredBy(imported, onMistyped),
+            IgnoredBy(imported),
             maxFaults: int.MaxValue
         );
 
@@ -134,7 +132,8 @@ internal static class IntegrityCheck
             continues: true,
             maxFaults: 1,
             fault =>
-                IsTypeFault(fault) || (IndexRepair.IsOfIndex(fault) && collated.Contains(IndexRepair.NameIn(fault)))
+                IgnoredBy(RuleSets.Newest)(fault)
+                || (IndexRepair.IsOfIndex(fault) && collated.Contains(IndexRepair.NameIn(fault)))
         );
     }
 
@@ -152,19 +151,12 @@ internal static class IntegrityCheck
         $"{fault}:".Contains($" table main.{RawText.Readable(table.Name)}:", StringComparison.Ordinal)
         || fault.EndsWith($" table \"{RawText.Readable(table.Name)}\"", StringComparison.Ordinal);
 
-    // All nodes may share these faults, so none may discard its data because of one: a load under rule sets 1 to 6 can
-    // miss them. Page hashes or state digests detect such a change on a single node.
-    private static Predicate<string> IgnoredBy(SqlRules? load, Action<string>? onMistyped = null) =>
-        fault =>
-        {
-            if (IsTypeFault(fault) && load is not { LoadsMistypedValues: false })
-            {
-                onMistyped?.Invoke(fault);
-                return true;
-            }
-
-            return load is null && fault.StartsWith("In RTree ", StringComparison.Ordinal);
-        };
+    // All nodes may share a value of the wrong type, so none may discard its data because of one. A load accepts only
+    // what plain SQL can store, because an UPDATE converts other values in the table but not in its indexes.
+    private static Predicate<string> IgnoredBy(SqlRules? load) =>
+        load is null
+            ? IsTypeFault
+            : fault => load.LoadsMistypedBlobs && fault.StartsWith("non-BLOB value in ", StringComparison.Ordinal);
 
     private static CheckResult FaultsOf(
         SqliteConnection connection,
@@ -205,17 +197,17 @@ internal static class IntegrityCheck
         Predicate<string>? ignores = null
     )
     {
-        // A plain quick check has nothing to find past the limit, because SQLite checks the B-trees first.
-        bool passesLimit = continues && (imported is not null || check != "quick_check");
+        // Stored data may have values of the wrong type where rule sets 1 to 6 didn't look, so those stay acceptable.
+        Predicate<string> ignoresLater = fault => IsTypeFault(fault) || ignores?.Invoke(fault) == true;
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
         {
             // The first run keeps the limit, because SQLite joins all faults of the B-trees into a single line.
             (List<string> faults, bool isAtLimit) = Read(connection, check, imported, maxFaults, ignores);
-            if (passesLimit && isAtLimit && faults.Count == 0)
+            if (continues && isAtLimit && faults.Count == 0)
             {
                 int count = Math.Min(maxFaults, DefaultLimit);
-                faults = Read(connection, $"{check}({int.MaxValue})", imported, count, ignores).Faults;
+                faults = Read(connection, $"{check}({int.MaxValue})", imported, count, ignoresLater).Faults;
             }
 
             return new(faults);
@@ -237,7 +229,8 @@ internal static class IntegrityCheck
                 try
                 {
                     string pragma = $"{check}({TableShape.Quoted(table)})";
-                    (List<string> found, bool isAtLimit) = Read(connection, pragma, imported, maxFaults, ignores);
+                    Predicate<string>? ignored = table is [>= '0' and <= '9', ..] ? ignoresLater : ignores;
+                    (List<string> found, bool isAtLimit) = Read(connection, pragma, imported, maxFaults, ignored);
                     faults.AddRange(found.Take(maxFaults - faults.Count));
                     unfinished ??= isAtLimit ? table : null;
                 }
@@ -252,7 +245,7 @@ internal static class IntegrityCheck
 
             return new(
                 faults,
-                passesLimit && faults.Count == 0 && unfinished is not null
+                continues && faults.Count == 0 && unfinished is not null
                     ? $"SQLite's check of the table {unfinished} stops after {DefaultLimit} findings that needn't be "
                         + "corruption, such as NULLs in a NOT NULL column, and its check of the whole database fails: "
                         + exception.Message

@@ -75,8 +75,8 @@ internal static class ExternalFile
             connection.Execute("PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; SELECT count(*) FROM sqlite_master");
 
             // A full check compares indexes with their tables, which needs the program's collations and functions.
-            CheckResult result = IntegrityCheck.Verdict(connection, "quick_check", rules: RuleSets.Newest);
-            whyUnchecked = result.Skipped is [var (table, error), ..] ? $"{table}: {error}" : null;
+            CheckResult result = IntegrityCheck.Verdict(connection, "quick_check");
+            whyUnchecked = result.Skipped is [var (table, error), ..] ? $"{table}: {error}" : result.WhyIncomplete;
             return result.Fault;
         }
         catch (SqliteException failed) when (CorruptionCheck.IsCorruption(failed))

@@ -142,7 +142,7 @@ internal static class LoadedDatabase
     /// <param name="errors">The wording of errors.</param>
     /// <param name="builds">Whether to rebuild inconsistent indexes, if the rule set checks them.</param>
     /// <param name="hasBuilt">Whether indexes were rebuilt.</param>
-    /// <param name="warnings">Receives a line for each rebuilt index, and one for values of the wrong type.</param>
+    /// <param name="warnings">Receives a line for each inconsistent index that is rebuilt.</param>
     internal static string? Refuse(
         SqliteConnection loaded,
         SqlRules rules,
@@ -153,23 +153,11 @@ internal static class LoadedDatabase
     )
     {
         hasBuilt = false;
-        string? mistyped = null;
         string? fault =
-            rules.ComparesIndexes
-                ? IndexRepair.FindReason(loaded, rules, errors, builds, out hasBuilt, warnings, each =>
-                    mistyped ??= each
-                )
+            rules.ComparesIndexes ? IndexRepair.FindReason(loaded, rules, errors, builds, out hasBuilt, warnings)
             : IntegrityCheck.EarlierVerdict(loaded, opensAll: !rules.LeavesUnopenedIndexes) is { } verdict
                 ? errors.CorruptDatabase(verdict)
             : null;
-        if (mistyped is not null)
-        {
-            warnings?.Add(
-                $"a column contains values of another type ({mistyped}), as after libSQL's ALTER COLUMN; searches may "
-                    + "miss these values until you update them"
-            );
-        }
-
         fault ??= rules.ComparesIndexes ? GetSchemaReloadError(loaded, errors) : null;
         string encoding = loaded.Scalar("PRAGMA encoding") ?? string.Empty;
         return fault is not null ? fault
