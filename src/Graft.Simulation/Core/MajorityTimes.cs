@@ -7,8 +7,8 @@ internal sealed class MajorityTimes
 {
     private readonly long[] _openSince = new long[World.SlotsMax * World.SlotsMax];
     private readonly List<(long From, long To)> _catchUps = [];
-    private (Term Term, LogIndex Stored)? _backlog;
-    private long _backlogAt;
+    private (Term Term, LogIndex Stored)? _highest;
+    private long? _backlogAt;
 
     /// <summary>The last time that a leader was seen with a committed entry of its own term.</summary>
     internal long LedAt { get; set; }
@@ -28,12 +28,18 @@ internal sealed class MajorityTimes
     /// </summary>
     internal void RecordBacklog((Term Term, LogIndex Stored)? backlog, long time)
     {
-        if (backlog is { } after && _backlog is { } before && after.Term == before.Term && after.Stored > before.Stored)
+        if (backlog is { } after)
         {
-            _catchUps.Add((_backlogAt, time));
+            // Entries that are stored again after a truncation are no progress.
+            bool isSameTerm = _highest?.Term == after.Term;
+            if (!isSameTerm || after.Stored > _highest!.Value.Stored)
+            {
+                _catchUps.AddRange(isSameTerm && _backlogAt is { } from ? [(from, time)] : []);
+                _highest = after;
+            }
         }
 
-        (_backlog, _backlogAt) = (backlog, time);
+        _backlogAt = backlog is null ? null : time;
     }
 
     /// <summary>Moves the start of a period that ends now back by the catch-up time within that period.</summary>
