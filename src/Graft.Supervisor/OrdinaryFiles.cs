@@ -52,14 +52,11 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
     internal void OnDelete(int thread, CallerPath path)
     {
         ReadOnlySpan<byte> real = FindReplicated(thread, path, path.Status.Kind);
-        if (path.Status.Kind != FileKind.Directory || !HasEntries(real))
+        bool isDirectory = path.Status.Kind == FileKind.Directory;
+        bool isSent = !(isDirectory && HasEntries(real)) && TrySendRemoval(thread, real, path.Status.Kind);
+        if (isSent || (isDirectory && !real.IsEmpty))
         {
-            TrySendRemoval(thread, real, path.Status.Kind);
-        }
-
-        if (path.Status.Kind == FileKind.Directory && !real.IsEmpty)
-        {
-            // A concurrent rename of the directory would fail, and yet seem to have moved it.
+            // A concurrent rename of the entry would fail, and yet seem to have moved it.
             tracker?.BeginRename(new RunningRename(real.ToArray(), [], path.Status.Identity, static () => { }));
         }
     }
@@ -104,7 +101,11 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
         {
             FileIdentity? replaced = to.Status.Kind == FileKind.Other ? null : to.Status.Identity;
             tracker?.BeginRename(
-                new RunningRename(real, target, from.Status.Identity, () => SendFailure(real)) { Replaced = replaced }
+                new RunningRename(real, target, from.Status.Identity, () => SendFailure(real))
+                {
+                    Replaced = replaced,
+                    SharesTarget = hint == HintKind.RenamingFileTo,
+                }
             );
         }
         else

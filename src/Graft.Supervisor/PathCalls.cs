@@ -23,7 +23,7 @@ internal sealed class PathCalls(
     private readonly CallerPath _path = new();
     private readonly CallerPath _target = new();
 
-    /// <summary>The calls that must be handled again soon, because a database or directory is busy.</summary>
+    /// <summary>The calls that must be handled again soon, because a database or path is busy.</summary>
     internal Queue<Notification> Delayed { get; } = [];
 
     internal void Open(in Notification call)

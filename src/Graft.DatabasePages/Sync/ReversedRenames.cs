@@ -66,9 +66,14 @@ internal sealed class ReversedRenames
 
     internal void Forget(Predicate<NameChange> isObsolete)
     {
-        foreach ((TreePath path, _) in _open.Where(each => isObsolete(each.Value.Second)))
+        _last.Covered?.Forget(isObsolete);
+        foreach ((TreePath path, ReversedRename pair) in _open)
         {
-            _open.Remove(path);
+            pair.Forget(isObsolete);
+            if (isObsolete(pair.Second))
+            {
+                _open.Remove(path);
+            }
         }
     }
 
@@ -105,6 +110,15 @@ internal sealed class ReversedRename(NameChange first, NameChange second, Revers
         for (ReversedRename each = this; isExchange is true && each._covered is { } earlier; each = earlier)
         {
             (earlier.IsExchange, each._covered) = (true, null);
+        }
+    }
+
+    /// <summary>Releases the obsolete earlier pairs, of which a lock by rename leaves an endless chain.</summary>
+    internal void Forget(Predicate<NameChange> isObsolete)
+    {
+        for (ReversedRename? each = this; each?._covered is { } earlier; each = each._covered)
+        {
+            each._covered = isObsolete(earlier.Second) ? null : earlier;
         }
     }
 

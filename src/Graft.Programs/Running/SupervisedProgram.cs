@@ -31,6 +31,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     private readonly FileWarnings _findings;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _ended = new();
+    private readonly TaskCompletionSource _accepted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _copying = Task.CompletedTask;
     private RunEnd? _end;
@@ -331,7 +332,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             switch (message.Kind)
             {
                 case SupervisorMessage.Hello:
-                    SupervisorVersion.Check(message.Header, message.Body.Span, Databases.Hints is not null);
+                    OnHello(message.Header, message.Body.Span);
                     break;
                 case SupervisorMessage.Started:
                     _started.TrySetResult();
@@ -430,6 +431,18 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         }
     }
 
+    private void OnHello(MessageHeader hello, ReadOnlySpan<byte> body)
+    {
+        if (SupervisorVersion.FindProblem(hello, body, Databases.Hints is not null) is { } problem)
+        {
+            Fail(problem);
+        }
+        else
+        {
+            _accepted.TrySetResult();
+        }
+    }
+
     // In an upgraded cluster, the switch to the tree can happen during a run.
     private async Task ReportSwitchAsync()
     {
@@ -443,6 +456,8 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
     // longer than a lease to apply a large transaction or the switch to the tree.
     private async Task KeepLeaseAsync()
     {
+        // The first lease starts the application.
+        await _accepted.Task.WaitAsync(_ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         while (!_ended.IsCancellationRequested)
         {
             try

@@ -193,6 +193,10 @@ internal static unsafe class ProcessFolder
     internal static bool IsActive(int thread) =>
         ReadStatus(thread, stackalloc byte[StatusBytes]) is [(byte)'R' or (byte)'D', ..];
 
+    /// <summary>Returns whether a thread is in an uninterruptible sleep, usually for a disk.</summary>
+    internal static bool IsUninterruptible(int thread) =>
+        ReadStatus(thread, stackalloc byte[StatusBytes]) is [(byte)'D', ..];
+
     // Returns the fields from the state on. The format is "12 (a name) S 1 ...", and the name may contain any
     // character.
     private static ReadOnlySpan<byte> ReadStatus(int process, Span<byte> buffer)

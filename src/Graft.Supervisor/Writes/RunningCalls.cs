@@ -47,7 +47,7 @@ internal sealed class RunningCalls(ThreadStops stops)
     }
 
     /// <summary>Returns whether the current call must be retried later, before it moves or removes a path.</summary>
-    /// <remarks>Only the paths show a rename's outcome, so no other call may change them until that is known.</remarks>
+    /// <remarks>Only the paths show a rename's outcome, so other removals there must wait until it is known.</remarks>
     internal bool AwaitsRename(ReadOnlySpan<byte> path)
     {
         bool overlaps = false;
@@ -56,7 +56,9 @@ internal sealed class RunningCalls(ThreadStops stops)
             if (rename.Overlaps(path))
             {
                 overlaps = true;
-                if (HasEnded(thread, _calls[thread]))
+
+                // A rename that waits for the disk can outlast the timeout for untraced threads.
+                if (HasEnded(thread, _calls[thread]) && !ProcessFolder.IsUninterruptible(thread))
                 {
                     Remove(thread);
                 }

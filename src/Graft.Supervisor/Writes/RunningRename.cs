@@ -12,9 +12,14 @@ internal sealed record RunningRename(byte[] Source, byte[] Target, FileIdentity 
 
     internal bool HasMoved() => !IsAt(Source, Identity) && !(Replaced is { } replaced && IsAt(Target, replaced));
 
-    /// <summary>Returns whether a path is at, above or below the source or the target.</summary>
+    /// <summary>Whether other calls may use the target, so that threads which save one file don't wait.</summary>
+    internal bool SharesTarget { get; init; }
+
+    /// <summary>Returns whether a path is at, above or below the source, or a target that isn't shared.</summary>
     internal bool Overlaps(ReadOnlySpan<byte> path) =>
-        Contains(Source, path) || Contains(path, Source) || Contains(Target, path) || Contains(path, Target);
+        Contains(Source, path)
+        || Contains(path, Source)
+        || (!SharesTarget && (Contains(Target, path) || Contains(path, Target)));
 
     private static bool IsAt(byte[] path, FileIdentity identity) =>
         Linux.TryExamine([.. path, 0], isLink: true, out FileStatus status) && status.Identity == identity;

@@ -16,9 +16,9 @@ public sealed class SupervisorVersionTests
     {
         var hello = new MessageHeader(0, (byte)SupervisorMessage.Hello, 0, (ushort)(isCurrent ? 1 : 0), 1);
 
-        Exception? refusal = Record.Exception(() => SupervisorVersion.Check(hello, [2, 0, 0, 0], hasDirectories));
+        string? refusal = SupervisorVersion.FindProblem(hello, [2, 0, 0, 0], hasDirectories);
 
         Assert.Equal(isRefused, refusal is not null);
-        Assert.Equal(isRefused, refusal?.Message.Contains("Restart the node", StringComparison.Ordinal) == true);
+        Assert.Equal(isRefused, refusal?.Contains("Restart the node", StringComparison.Ordinal) == true);
     }
 }

@@ -420,6 +420,20 @@ public sealed class SyncTests : IDisposable
         );
     }
 
+    [Theory]
+    [InlineData("/d/temporary", true)]
+    [InlineData("/d", true)]
+    [InlineData("/d/saved", false)]
+    public void A_running_rename_of_a_file_delays_no_call_at_its_target(string path, bool isDelayed)
+    {
+        var rename = new RunningRename([.. "/d/temporary"u8], [.. "/d/saved"u8], default, static () => { })
+        {
+            SharesTarget = true,
+        };
+
+        Assert.Equal(isDelayed, rename.Overlaps(System.Text.Encoding.UTF8.GetBytes(path)));
+    }
+
     [Fact]
     public void A_rename_has_failed_if_its_target_remains_although_its_source_is_gone()
     {
