@@ -15,6 +15,7 @@ internal static class SupervisorVersion
         // Without the targets and failures of renames, the node can't tell whose deletions to undo.
         : hasDirectories && hello.Flags != MessageHeader.Yes
             ? "The application can't start with --files, because the installed graft executable is older than this "
-                + "running node. Restart the node to complete the rollback."
+                + "running node. Install the node's release again. Restart the node only if you are rolling back an "
+                + "upgrade that isn't finalized."
         : null;
 }
