@@ -34,6 +34,9 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
     /// <summary>Whether the target's entry gets this path.</summary>
     internal bool IsExchange { get; set; }
 
+    /// <summary>Whether the events of this exchange may instead be those of a rename and its reversal.</summary>
+    internal bool MayBeReversal { get; init; }
+
     /// <summary>Whether the target of an exchange is a directory.</summary>
     internal bool IsTargetDirectory { get; set; }
 

@@ -40,6 +40,12 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         else if (outcome != CallOutcome.NoEffect && !target.IsAtOrBelow(call.Path) && !call.Path.IsAtOrBelow(target))
         {
             Entry other = Resolve(target, call.IsDirectory);
+            if (call.MayBeReversal)
+            {
+                other.Double = entry;
+                return true;
+            }
+
             if (call.IsExchange)
             {
                 Exchange(entry, other, outcome);
@@ -90,6 +96,12 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             {
                 IsInOutsideRename = IsInOutsideRename(directory),
             };
+        }
+
+        // Either the file was lost at the other path, or the reversed rename overwrote it. A copy suits both cases.
+        if (published.Double is { Replacement: null, IsMissing: true, Remover: null })
+        {
+            return new EntryFate(published.Double.Path, FindRemover(published.Double)) { IsRenamed = true };
         }
 
         Entry entry = published.Latest;
@@ -249,6 +261,9 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
                 return latest;
             }
         }
+
+        /// <summary>The entry that is really this file if an undecidable pair of renames was an exchange.</summary>
+        internal Entry? Double { get; set; }
 
         /// <summary>The file that has got this one's name, if the last rename was an exchange.</summary>
         internal Entry? Partner { get; set; }

@@ -68,10 +68,7 @@ internal static class NameJournal
                 earliest = change.Remover == Remover.Hidden ? index : earliest;
                 secondHalf = pair.Second;
                 unexplained.UnionWith([(change.Path, change.Target), (secondHalf.Path, secondHalf.Target)]);
-                if (pair.IsExchange is true)
-                {
-                    calls.Add((index, pair.ToExchange(), CallOutcome.Succeeded));
-                }
+                calls.Add((index, pair.ToExchange(), CallOutcome.Succeeded));
             }
             else if (change == secondHalf)
             {

@@ -128,5 +128,6 @@ internal sealed class ReversedRename(NameChange first, NameChange second, Revers
             IsMove = true,
             Target = first.Target,
             IsExchange = true,
+            MayBeReversal = IsExchange is null,
         };
 }

@@ -169,6 +169,24 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(expected, await UndoWipeAsync());
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_exchanged_file_returns_although_a_rename_has_covered_its_old_name(bool isSourcePublished)
+    {
+        (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
+        ModelInode? source = isSourcePublished ? Write(_files.Root, [3], "c") : null;
+        await CommitAsync();
+
+        _files.Exchange(a, b)();
+        RenameAsApplication(source ?? Write(_files.Root, [3], "c"), "b");
+        _files.Delete(b);
+        await CommitAsync();
+
+        Assert.Equal([1, 2, 3], await RestoreContentsAsync());
+        Assert.Equal([2], _log.Read("r/b.restored")!);
+    }
+
     [Fact]
     public async Task A_file_returns_although_the_application_deleted_another_at_its_temporary_name()
     {
