@@ -42,7 +42,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             Entry other = Resolve(target, call.IsDirectory);
             if (call.MayBeReversal)
             {
-                other.Double = entry;
+                (other.Occupant ?? other).Double ??= entry;
+                other.Occupant = entry;
                 return true;
             }
 
@@ -264,6 +265,9 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         /// <summary>The entry that is really this file if an undecidable pair of renames was an exchange.</summary>
         internal Entry? Double { get; set; }
+
+        /// <summary>The file that such an exchange has put at this one's name, which the next one moves on.</summary>
+        internal Entry? Occupant { get; set; }
 
         /// <summary>The file that has got this one's name, if the last rename was an exchange.</summary>
         internal Entry? Partner { get; set; }

@@ -187,6 +187,25 @@ public sealed partial class DirectorySyncTests
         Assert.Equal([2], _log.Read("r/b.restored")!);
     }
 
+    [Theory]
+    [InlineData("r/a")]
+    [InlineData("r/c")]
+    public async Task A_file_returns_after_two_undecidable_exchanges_at_one_name(string deleted)
+    {
+        (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [2], "b"));
+        ModelInode c = Write(_files.Root, [3], "c");
+        await CommitAsync();
+
+        _files.Exchange(a, b)();
+        _files.Exchange(c, a)();
+        RenameAsApplication(Write(_files.Root, [4], "d"), "b");
+        byte lost = _files.Find(deleted)!.Data[0];
+        _files.Delete(_files.Find(deleted)!);
+        await CommitAsync();
+
+        Assert.Contains(lost, await RestoreContentsAsync());
+    }
+
     [Fact]
     public async Task A_file_returns_although_the_application_deleted_another_at_its_temporary_name()
     {
