@@ -1,6 +1,6 @@
 namespace Graft.DatabasePages;
 
-/// <summary>Tells the exchanges of files from the renames that were reversed at once. Not thread-safe.</summary>
+/// <summary>Distinguishes exchanges of files from renames that were reversed at once. Not thread-safe.</summary>
 /// <remarks>
 /// Both have the events of a rename from <c>a</c> to <c>b</c> and back (vfs_rename in fs/namei.c), but only an exchange
 /// leaves a file at <c>b</c>. The next event at that path shows whether it had one, and so does the path itself.

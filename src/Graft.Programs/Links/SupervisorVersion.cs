@@ -12,7 +12,7 @@ internal static class SupervisorVersion
     internal static string? FindProblem(MessageHeader hello, ReadOnlySpan<byte> body, bool hasDirectories) =>
         BinaryPrimitives.ReadInt32LittleEndian(body) is not Protocol and int version
             ? $"The supervisor uses protocol version {version}, but this node requires version {Protocol}."
-        // Without the targets and failures of renames, the node can't tell whose deletions to undo.
+        // Without the targets and failures of renames, the node can't determine whose deletions to undo.
         : hasDirectories && hello.Flags != MessageHeader.Yes
             ? "The application can't start with --files, because the installed graft executable is older than this "
                 + "running node. Install the node's release again. Restart the node only if you are rolling back an "

@@ -13,7 +13,7 @@ internal sealed class RestorationModel(ModelFileSystem files)
 {
     private readonly Dictionary<byte, TrackedFile> _files = [];
 
-    // The unpublished exchanges and reversed renames without hints: their files, and the path that tells them apart.
+    // The unpublished exchanges and reversed renames without hints: their files, and the temporary path.
     private readonly List<(TrackedFile[] Files, string Path)> _reversals = [];
 
     /// <summary>Precedes the application's deletion, or any process's rename.</summary>
