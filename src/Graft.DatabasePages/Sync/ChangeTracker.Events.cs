@@ -55,8 +55,8 @@ internal sealed partial class ChangeTracker
                     Removals.Announce(path, MayLackEvents(path.Parent), IsUnchanged(path), inode: process);
                     RequestPassIfLate(path);
                     break;
-                case FileHint.RemovingDirectory:
-                    Removals.AnnounceDirectory(path);
+                case FileHint.RemovingDirectory or FileHint.MovingOut:
+                    Removals.AnnounceKind(path, hint);
                     RequestPassIfLate(path);
                     break;
                 case FileHint.RenamingFileTo:
@@ -65,10 +65,6 @@ internal sealed partial class ChangeTracker
                     break;
                 case FileHint.RemovingHidden:
                     Removals.AnnounceHidden((HiddenCalls)process);
-                    break;
-                case FileHint.MovingOut:
-                    Removals.AnnounceMovingOut(path);
-                    RequestPassIfLate(path);
                     break;
                 case FileHint.RenameFailed:
                     Removals.Retract(path);

@@ -67,6 +67,6 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
     /// <summary>Returns whether the call of this hint can have caused an event at its path.</summary>
     /// <remarks>A hint lacks a target that isn't replicated.</remarks>
     internal bool Explains(NameChange change) =>
-        IsDirectory == change.IsDirectory
+        (IsDirectory, IsMove) == (change.IsDirectory, change.IsMove)
         && (change.LacksTarget || (Target is null ? !change.IsTargetAnnounceable : change.Target == Target));
 }

@@ -99,7 +99,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             if (own.Remover is null && lacksFile(own.Path))
             {
                 // The file is lost in both cases, but a later file at its old path may not be its successor.
-                _lostIfExchanged[origin] = lacksFile(other.Path) ? other with { Remover = null } : own;
+                bool isInPlace = own.Path == Trace(origin.Parent, Locate).Child(origin.Name.Span);
+                _lostIfExchanged[origin] = isInPlace && lacksFile(other.Path) ? other with { Remover = null } : own;
             }
             else if (entry.IsMissing)
             {
@@ -201,7 +202,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             entry.Vacate();
             (entry.Remover, entry.IsMovedOut) = (call.Remover, call.IsMove);
 
-            if (call.IsHint && entry.Partner is { } partner && partner.Latest != entry)
+            if (call.IsHint && entry.Partner is { Replacement: null } partner)
             {
                 // This saves a file. If the tree lacks the new version, only the old one can stand in for it.
                 if (
@@ -215,6 +216,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
                 else
                 {
                     (entry.Replacement, entry.IsUnlinked) = (partner, true);
+                    entry.Home = entry.Home == entry.Vacated ? entry.Home : null;
                 }
             }
         }
@@ -255,6 +257,12 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
 
         (Entry parent, TreePath name) = (Resolve(path.Parent, isDirectory: true), new TreePath(path.Name));
+        if (_unconfirmed.Remove(parent))
+        {
+            // The rmdir has failed, or the directory was created again.
+            parent.Remover = null;
+        }
+
         if (parent.Children?.GetValueOrDefault((name, isDirectory)) is not { } entry)
         {
             entry = new Entry(parent.Origin?.Child(name.Bytes.Span), isDirectory);

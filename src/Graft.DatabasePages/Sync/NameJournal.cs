@@ -26,11 +26,11 @@ internal static class NameJournal
     /// <summary>Returns each call once, in the order in which the calls were executed.</summary>
     /// <param name="changes">The hints and events, in the order of their arrival.</param>
     /// <param name="mayLackEvents">Returns whether events at or below a path may have been missed.</param>
-    /// <param name="namesPublished">Returns whether a hint names the inode that was published at its path.</param>
+    /// <param name="namesPublished">The value of <see cref="RemovalLedger.NamesPublished"/>.</param>
     internal static IEnumerable<(NameChange Change, CallOutcome Outcome)> Merge(
         List<NameChange> changes,
         Func<TreePath, bool> mayLackEvents,
-        Predicate<NameChange> namesPublished
+        Func<NameChange, bool?> namesPublished
     )
     {
         int[] partners = [.. Enumerable.Repeat(Unpaired, changes.Count)];
@@ -133,23 +133,25 @@ internal static class NameJournal
             changes[hint].IsRedundant
                 ? partners[exchange] == Unpaired
                 : changes[hint].IsExchange
-                    && change + 1 < changes.Count
-                    && (changes[change + 1].Path, changes[change + 1].Target)
-                        != (changes[change].Target, changes[change].Path);
+                    && (
+                        change + 1 == changes.Count
+                        || (changes[change + 1].Path, changes[change + 1].Target)
+                            != (changes[change].Target, changes[change].Path)
+                    );
     }
 
     // A late hint gets the last of the fitting events, because the earlier ones may have other causes.
     private static void PairLateHints(List<NameChange> changes, int[] partners, Rank rank)
     {
-        Dictionary<(TreePath Path, bool IsDirectory, TreePath? Target), Stack<int>> events = [];
+        Dictionary<(TreePath Path, bool IsDirectory, bool IsMove, TreePath? Target), Stack<int>> events = [];
         foreach ((int index, NameChange change) in changes.Index().Where(each => partners[each.Index] == Unpaired))
         {
             if (HasRank(change, rank))
             {
                 // A rename that only its own hint can explain must not hide the earlier deletions at its path.
                 TreePath? target = rank < Rank.Removal || change.IsTargetAnnounceable ? change.Target : null;
-                events.TryAdd((change.Path, change.IsDirectory, target), []);
-                events[(change.Path, change.IsDirectory, target)].Push(index);
+                events.TryAdd(KeyOf(change, target), []);
+                events[KeyOf(change, target)].Push(index);
             }
             else if (change.IsHint)
             {
@@ -159,76 +161,83 @@ internal static class NameJournal
 
         // A call whose event was missed may repeat an earlier hidden call.
         bool TryPop(int hint, TreePath? target) =>
-            events.GetValueOrDefault((changes[hint].Path, changes[hint].IsDirectory, target)) is { Count: > 0 } earlier
+            events.GetValueOrDefault(KeyOf(changes[hint], target)) is { Count: > 0 } earlier
             && !(changes[hint].WasUnwatched && changes[earlier.Peek()].Remover == Remover.Hidden)
             && TryPair(changes, partners, hint, earlier.Peek())
             && earlier.TryPop(out _);
     }
 
-    // Only their order shows which of several identical hints belongs to which event.
+    // Only their order shows which of several identical hints belongs to which event. An event that is too early for
+    // its hint belongs to another process, and was paired only because the hint's own event is missing.
     private static void SortPairs(List<NameChange> changes, int[] partners)
     {
         int[] hints = [.. Enumerable.Range(0, changes.Count).Where(i => changes[i].IsHint && partners[i] != Unpaired)];
         var groups = hints
-            .GroupBy(KeyOf)
+            .GroupBy(i => KeyOf(changes[i], changes[i].Target))
             .ToDictionary(
                 static alike => alike.Key,
                 alike => (new Queue<int>(alike.Select(i => partners[i]).Order()), changes[alike.Last()].WasUnwatched)
             );
-        Dictionary<TreePath, int> renamedAt = [];
-        foreach (int hint in hints)
+        var order = new CallOrder();
+        foreach ((int index, NameChange change) in changes.Index())
         {
-            // The renames at one path run in the order of their hints. An earlier event belongs to an outside process,
-            // and was paired only because the hint's own event is missing.
-            (Queue<int> events, bool mayLackEvents) = groups[KeyOf(hint)];
-            (TreePath source, TreePath target) = (changes[hint].Path, changes[hint].Target ?? changes[hint].Path);
-            int earliest = Math.Max(renamedAt.GetValueOrDefault(source), renamedAt.GetValueOrDefault(target));
-            while (
-                mayLackEvents && events.TryPeek(out int early) && early < earliest && changes[early].Target is not null
-            )
+            if (change.IsHint && partners[index] != Unpaired)
             {
-                partners[events.Dequeue()] = Unpaired;
-            }
-
-            partners[hint] = Unpaired;
-            if (events.TryDequeue(out int change))
-            {
-                (partners[hint], partners[change]) = (change, hint);
-                if (changes[change].Target is not null)
+                (Queue<int> events, bool mayLackEvents) = groups[KeyOf(change, change.Target)];
+                while (mayLackEvents && events.TryPeek(out int early) && order.IsTooEarly(changes[early], early))
                 {
-                    renamedAt[source] = renamedAt[target] = change;
+                    partners[events.Dequeue()] = Unpaired;
+                }
+
+                partners[index] = Unpaired;
+                if (events.TryDequeue(out int partner))
+                {
+                    (partners[index], partners[partner]) = (partner, index);
+                    order.OnPaired(changes[partner], partner);
                 }
             }
-        }
 
-        (TreePath, bool, TreePath?) KeyOf(int hint) =>
-            (changes[hint].Path, changes[hint].IsDirectory, changes[hint].Target);
+            if (partners[index] == Unpaired)
+            {
+                order.OnUnpaired(change, index);
+            }
+        }
     }
 
     // If a path's first event is a deletion, it has deleted the published file, and belongs to a hint that names it.
-    private static void PairPublished(List<NameChange> changes, int[] partners, Predicate<NameChange> namesPublished)
+    private static void PairPublished(List<NameChange> changes, int[] partners, Func<NameChange, bool?> namesPublished)
     {
         Dictionary<TreePath, int> firstEvents = [];
+        int hiddenAt = 0;
         foreach ((int index, NameChange change) in changes.Index())
         {
             if (!change.IsHint)
             {
                 firstEvents.TryAdd(change.Path, index);
                 firstEvents.TryAdd(change.Target ?? change.Path, index);
+                hiddenAt = change.Remover == Remover.Hidden && partners[index] == Unpaired ? index : hiddenAt;
             }
             else if (
-                change is { IsMove: false, IsDirectory: false, IsRedundant: false }
-                && partners[index] is not Unpaired and int later
+                change is { IsMove: false, IsDirectory: false }
+                && partners[index] is not Unpaired and int partner
                 && firstEvents.TryGetValue(change.Path, out int first)
-                && partners[first] == Unpaired
                 && changes[first] is { Remover: Remover.Outside, IsMove: false, IsDirectory: false }
-                && namesPublished(change)
             )
             {
-                (partners[later], partners[first], partners[index]) = (Unpaired, index, first);
+                if (partners[first] == Unpaired && first >= hiddenAt && namesPublished(change) is true)
+                {
+                    (partners[partner], partners[first], partners[index]) = (Unpaired, index, first);
+                }
+                else if (partner == first && change.WasUnwatched && namesPublished(change) is false)
+                {
+                    (partners[first], partners[index]) = (Unpaired, Unpaired);
+                }
             }
         }
     }
+
+    private static (TreePath, bool, bool, TreePath?) KeyOf(NameChange change, TreePath? target) =>
+        (change.Path, change.IsDirectory, change.IsMove, target);
 
     private static bool TryPair(List<NameChange> changes, int[] partners, int hint, int change)
     {

@@ -54,8 +54,8 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
     /// <summary>The changes that preceded the current pass. Only the thread of the rounds may use this.</summary>
     internal NameHistory History { get; private set; } = new();
 
-    /// <summary>Returns whether a hint names the inode that was published at its path.</summary>
-    internal Predicate<NameChange> NamesPublished { get; set; } = static _ => false;
+    /// <summary>Returns whether a hint names the inode that was published at its path, if both are known.</summary>
+    internal Func<NameChange, bool?> NamesPublished { get; set; } = static _ => null;
 
     /// <summary>Whether the unpublished outside deletions may be the beginning of a wipe.</summary>
     internal bool HasRecent
@@ -113,14 +113,15 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         }
     }
 
-    /// <summary>Records that the last announced removal is that of a directory.</summary>
-    internal void AnnounceDirectory(TreePath path)
+    /// <summary>Records that the last announced removal is that of a directory, or a move out of the roots.</summary>
+    internal void AnnounceKind(TreePath path, FileHint hint)
     {
         lock (_gate)
         {
             if (_hints.Last is { } last && last.Path == path)
             {
-                last.IsDirectory = true;
+                last.IsDirectory |= hint == FileHint.RemovingDirectory;
+                last.IsMove |= hint == FileHint.MovingOut;
             }
         }
     }
@@ -139,7 +140,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
             if (isExchange)
             {
-                (_hints.Last!.Target, _hints.Last.IsRedundant) = (call.Path, true);
+                (_hints.Last!.Target, _hints.Last.IsMove, _hints.Last.IsRedundant) = (call.Path, true, true);
                 (call.IsTargetDirectory, call.IsTargetUnchanged) = (_hints.Last.IsDirectory, _hints.Last.IsUnchanged);
                 _renamedSince.Add(target);
             }
@@ -152,24 +153,14 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         }
     }
 
-    /// <summary>Records that the last announced removal is a move to a path that isn't replicated.</summary>
-    internal void AnnounceMovingOut(TreePath path)
-    {
-        lock (_gate)
-        {
-            if (_hints.Last is { } last && last.Path == path)
-            {
-                last.IsMove = true;
-            }
-        }
-    }
-
     /// <summary>Forgets a path's last announced rename or exchange.</summary>
     internal void Retract(TreePath source)
     {
         lock (_gate)
         {
-            int index = _changes.FindLastIndex(call => call is { IsHint: true, IsMove: true } && call.Path == source);
+            int index = _changes.FindLastIndex(call =>
+                call is { IsHint: true, IsMove: true, IsRedundant: false } && call.Path == source
+            );
             if (index >= 0 && _changes[index].IsExchange)
             {
                 Remove(_changes.FindIndex(index, static call => call.IsRedundant));

@@ -46,7 +46,9 @@ internal sealed class SyncRound
         _sender = new BatchSender(run, context.Time);
         _inodes = new EntryInodes(context.Tree);
         tracker.Removals.NamesPublished = hint =>
-            _inodes.FindInode(hint.Path) is { } inode && LinkedFiles.NumberOf(inode) == hint.Inode;
+            hint.Inode != 0 && _inodes.FindInode(hint.Path) is { } inode
+                ? LinkedFiles.NumberOf(inode) == hint.Inode
+                : null;
         _files = new FileStager(context, tracker, _inodes, _sender);
         _reader = new DraftReader(context, tracker, _files, _inodes);
         Scanner = new DirectoryScanner(context, tracker, _files, new ClosedFiles(_inodes, context.Time));

@@ -84,8 +84,8 @@ public sealed partial class DirectorySyncTests
         var ledger = new RemovalLedger(_clock);
         TreePath path = TreePath.Of("r/d");
         ledger.Announce(path);
-        ledger.AnnounceDirectory(path);
-        ledger.AnnounceMovingOut(path);
+        ledger.AnnounceKind(path, FileHint.RemovingDirectory);
+        ledger.AnnounceKind(path, FileHint.MovingOut);
 
         ledger.Retract(path);
         Assert.Equal((0, false), (ledger.CallCount, ledger.HasRecent));
