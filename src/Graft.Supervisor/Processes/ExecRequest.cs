@@ -78,7 +78,31 @@ internal static class ExecRequest
             );
         }
 
-        return launch;
+        return launch with
+        {
+            Directory = MoveToOwnMount(launch.Directory),
+        };
+    }
+
+    // Renames and links between two mounts fail (rename(2)), and a service's sandbox has its own copy of each mount.
+    // The passed descriptor stays if the sandbox hides the directory or makes it read-only.
+    private static unsafe int MoveToOwnMount(int directory)
+    {
+        Span<byte> link = stackalloc byte[ProcessFolder.PathMax];
+        Span<byte> path = stackalloc byte[CallerPath.LengthMax];
+        ProcessFolder.WritePath(link, Environment.ProcessId, "/fd/"u8, directory);
+        if (Linux.ReadLink(link, path) < 0 || !Linux.MayWrite(path))
+        {
+            return directory;
+        }
+
+        fixed (byte* text = path)
+        {
+            int own = (int)Linux.Call(SystemCall.Open, (nint)text, Linux.PathOnly | Linux.CloseOnExecute);
+            bool isSame = own >= 0 && Linux.Examine(own).Identity == Linux.Examine(directory).Identity;
+            Linux.Call(SystemCall.Close, isSame ? directory : own);
+            return isSame ? own : directory;
+        }
     }
 
     // A closed standard descriptor may have been reused by the runtime, whose own files are close-on-exec. Use

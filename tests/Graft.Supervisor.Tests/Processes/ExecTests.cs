@@ -41,6 +41,29 @@ public sealed class ExecTests : IDisposable
         End();
     }
 
+    [Theory]
+    [InlineData("true", "os.rename('a', os.path.abspath('b'))")]
+    [InlineData("mount -t tmpfs none . && cd $PWD", "assert not os.path.exists(os.path.abspath('a'))")]
+    public void A_command_from_another_mount_namespace_runs_in_the_callers_directory(string setup, string check)
+    {
+        using TypedLine typed = Type(
+            $"""
+            mkdir below && cd below || exit
+            unshare -m true || exec $GRAFT sh -c 'exit 77'
+            unshare -m sh -c '{setup} && touch a && exec "$@"' sh $GRAFT "$@"
+            """,
+            "python3",
+            "-c",
+            $"import os; os.stat('a'); {check}"
+        );
+
+        int code = typed.WaitForExitCode();
+
+        Assert.SkipWhen(code == 77, "Only root mounts file systems.");
+        Assert.Equal((0, ("", "")), (code, typed.ReadAll()));
+        End();
+    }
+
     [Fact]
     public void A_commands_writes_are_replicated()
     {
