@@ -240,10 +240,7 @@ internal sealed unsafe class HeldCalls(
         return error == 0 ? InstallOutcome.Installed : InstallOutcome.Declined;
     }
 
-    /// <summary>
-    /// Completes <c>dup</c> or <c>F_DUPFD</c> with one of the <see cref="TrackedDescriptors"/>. A container may forbid
-    /// the necessary pidfd_getfd(2).
-    /// </summary>
+    /// <summary>Completes <c>dup</c> or <c>F_DUPFD</c> with one of the <see cref="TrackedDescriptors"/>.</summary>
     internal InstallOutcome DuplicateTracked(in Notification call, FileIdentity file, int status)
     {
         bool isControl = (SystemCall)call.Number == SystemCall.FileControl;
@@ -256,15 +253,12 @@ internal sealed unsafe class HeldCalls(
             return outcome;
         }
 
-        nint process = Linux.Call(SystemCall.OpenProcess, _caller.Process);
-        int source = (int)Linux.Call(SystemCall.GetDescriptor, process, unchecked((int)call.Argument0));
+        int source = Linux.Duplicate(_caller.Process, unchecked((int)call.Argument0), file);
         int flags = isControl && unchecked((int)call.Argument1) != 0 ? Linux.CloseOnExecute : 0;
         bool isInstalled =
             source >= 0
-            && Linux.Examine(source).Identity == file
             && Install(new HeldCall(call.Id, call.Process, default, default, Flags: flags), source, target) == 0;
         Linux.Call(SystemCall.Close, source);
-        Linux.Call(SystemCall.Close, process);
         return isInstalled ? InstallOutcome.Installed : InstallOutcome.Declined;
     }
 
@@ -338,6 +332,7 @@ internal sealed unsafe class HeldCalls(
             return Linux.NoEntry;
         }
 
+        LastInstalled = (_caller.Process, number);
         _parked.Forget(_caller.Process, number);
         return 0;
     }

@@ -77,6 +77,23 @@ internal static unsafe partial class Linux
         return file >= 0 ? (int)file : throw new IOException($"Could not open {path}: {Describe(error)}.");
     }
 
+    /// <summary>
+    /// Duplicates another process's descriptor of a file, or returns -1. A container may forbid pidfd_getfd(2).
+    /// </summary>
+    internal static int Duplicate(int process, int descriptor, FileIdentity file)
+    {
+        nint owner = Call(SystemCall.OpenProcess, process);
+        int copy = (int)Call(SystemCall.GetDescriptor, owner, descriptor);
+        Call(SystemCall.Close, owner);
+        if (copy >= 0 && Examine(copy).Identity != file)
+        {
+            Call(SystemCall.Close, copy);
+            return -1;
+        }
+
+        return copy;
+    }
+
     /// <summary>Fills the buffer from an offset, using zeros past the end of the file.</summary>
     internal static void Read(int file, Span<byte> to, long offset)
     {

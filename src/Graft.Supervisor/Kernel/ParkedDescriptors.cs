@@ -10,11 +10,13 @@ namespace Graft.Supervisor;
 /// <param name="placeholder">The file that replaces the parked descriptors.</param>
 internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder placeholder)
 {
-    private const int ComparedFlags = 3 | Linux.DoNotFollow | Linux.CloseOnExecute | Linux.Synchronous;
+    private const int ComparedFlags =
+        3 | Linux.DoNotFollow | Linux.CloseOnExecute | Linux.Synchronous | Linux.Append | Linux.DoNotWait | Direct;
+    private const int Direct = 0x4000;
 
     private readonly List<Parked> _parked = [];
 
-    /// <summary>Returns true if the descriptor must stay open. The last close also closes the parked ones.</summary>
+    /// <summary>Returns true if the descriptor must stay open. Otherwise closes the file's parked ones.</summary>
     /// <param name="call">The close.</param>
     /// <param name="process">The caller's process.</param>
     /// <param name="file">The main file.</param>
@@ -32,38 +34,48 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
             return false;
         }
 
-        // The filter doesn't intercept every close, so another file's last descriptor may be gone too.
-        HashSet<FileIdentity> used = [];
-        foreach (int other in ProcessFolder.ListNumbers(thread, "/fd"u8))
+        ILookup<FileIdentity, int> used = ProcessFolder
+            .ListNumbers(thread, "/fd"u8)
+            .Where(other => other != number && !Array.Exists(own, each => each.Number == other))
+            .ToLookup(other => Examine(thread, other).Identity);
+
+        // An empty file may be an ordinary one, so it needs another descriptor whose close will be intercepted.
+        int flags = 0;
+        bool isParked =
+            used.Contains(file)
+            && (
+                isPromoted
+                || (
+                    Examine(thread, number).Length == 0
+                        ? used[file].Any(WatchedDescriptors.Contains)
+                        : HasHeader(thread, number)
+                )
+            )
+            && !ProcessFolder.HasLock(thread, number)
+            && ProcessFolder.TryReadPosition(thread, number, out long position, out flags)
+            // O_NOFOLLOW normally identifies SQLite, which doesn't depend on the position.
+            && (position == 0 || TryRewind(process, number, file) || (flags & Linux.DoNotFollow) != 0);
+
+        // Another file's last descriptor may have been closed unseen, but a thread could open and lock that file now.
+        foreach (Parked each in own)
         {
             if (
-                other != number
-                && !Array.Exists(own, each => each.Number == other)
-                && ProcessFolder.TryExamine(thread, other, out FileStatus status)
+                each.File == file
+                    ? !isParked
+                    : !used.Contains(each.File) && (isAlone || Examine(thread, each.Number).LinkCount == 0)
             )
             {
-                used.Add(status.Identity);
+                using IDisposable? raised = limits.Allow(process, each.Number);
+                _ = placeholder.TryInstall(call.Id, each.Number) && _parked.Remove(each);
             }
         }
 
-        foreach (Parked each in own.Where(each => !used.Contains(each.File)))
-        {
-            using IDisposable? raised = limits.Allow(process, each.Number);
-            _ = placeholder.TryInstall(call.Id, each.Number) && _parked.Remove(each);
-        }
-
-        // Other code than SQLite, which O_NOFOLLOW identifies, may depend on the position or on losing its lock.
-        bool isReusable =
-            ProcessFolder.TryReadPosition(thread, number, out long position, out int flags)
-            && used.Contains(file)
-            && ((isPromoted && position == 0) || (flags & Linux.DoNotFollow) != 0)
-            && !ProcessFolder.HasLock(thread, number);
-        if (isReusable)
+        if (isParked)
         {
             _parked.Add(new Parked(process, number, file, flags & ComparedFlags) { Closer = thread });
         }
 
-        return isReusable;
+        return isParked;
     }
 
     /// <summary>Returns a parked descriptor that can be the result of an open, or null.</summary>
@@ -97,8 +109,27 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
         }
     }
 
-    private static bool Has(int thread, int number, FileIdentity file) =>
-        ProcessFolder.TryExamine(thread, number, out FileStatus status) && status.Identity == file;
+    private static bool Has(int thread, int number, FileIdentity file) => Examine(thread, number).Identity == file;
+
+    private static FileStatus Examine(int thread, int number) =>
+        ProcessFolder.TryExamine(thread, number, out FileStatus status) ? status : default;
+
+    private static bool HasHeader(int thread, int number)
+    {
+        Span<byte> start = stackalloc byte[DatabaseHeader.Magic.Length];
+        int copy = ProcessFolder.Reopen(thread, number, flags: 0);
+        bool isRead = Linux.TryRead(copy, start, offset: 0);
+        Linux.Call(SystemCall.Close, copy);
+        return isRead && start.SequenceEqual(DatabaseHeader.Magic);
+    }
+
+    private static bool TryRewind(int process, int number, FileIdentity file)
+    {
+        int copy = Linux.Duplicate(process, number, file);
+        bool isRewound = Linux.Call(SystemCall.Seek, copy) == 0;
+        Linux.Call(SystemCall.Close, copy);
+        return isRewound;
+    }
 
     private sealed record Parked(int Process, int Number, FileIdentity File, int Flags)
     {

@@ -149,6 +149,9 @@ public sealed class DescriptorTests : IDisposable
             """
             def state(path):
                 with open(path) as file: return file.read()
+            def is_running(task):
+                try: return "(stopped)" not in state(f"/proc/{supervisor}/task/{task}/status")
+                except (FileNotFoundError, ProcessLookupError): return False
             def begin(pool, thread, number, *call):
                 result = pool.submit(*call)
                 while not result.done() and state(f"/proc/self/task/{thread}/syscall").split()[0] != number:
@@ -164,7 +167,7 @@ public sealed class DescriptorTests : IDisposable
             while len(files) > 1:
                 os.kill(supervisor, signal.SIGSTOP)
                 for task in os.listdir(f"/proc/{supervisor}/task"):
-                    while "(stopped)" not in state(f"/proc/{supervisor}/task/{task}/status"): os.sched_yield()
+                    while is_running(task): os.sched_yield()
                 closed = begin(closer, threads[0], "3", os.close, files.pop())
                 locked = begin(locker, threads[1], "72", fcntl.lockf, files[0], fcntl.LOCK_SH | fcntl.LOCK_NB)
                 os.kill(supervisor, signal.SIGCONT)
@@ -189,6 +192,7 @@ public sealed class DescriptorTests : IDisposable
             assert count() == 2 and kept.execute("select count(*) from t").fetchall() == [(50,)]
             for _ in range(2):
                 file = os.open("data/a.db", os.O_RDWR); fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB); os.close(file)
+                assert count() == 1
                 file = os.open("data/a.db", os.O_RDWR); assert os.read(file, 6) == b"SQLite"; os.close(file)
             assert count() == 2
             kept.close()
@@ -199,6 +203,67 @@ public sealed class DescriptorTests : IDisposable
             file = os.open("data/b", os.O_RDWR | os.O_CREAT); other = os.open("data/b", os.O_RDONLY)
             os.close(file); os.close(other)
             assert not any("/data/" in os.path.realpath(each) for each in os.scandir("/proc/self/fd"))
+            """
+        );
+    }
+
+    [Theory]
+    // SQLite before 3.31 doesn't use O_NOFOLLOW, and a database isn't promoted until its first write.
+    [InlineData("old SQLite", "b''")]
+    [InlineData("old SQLite", "b'SQLite format 3\\0'")]
+    [InlineData("position", "b'SQLite format 3\\0'")]
+    [InlineData("flags", "b''")]
+    [InlineData("other file", "b'SQLite format 3\\0'")]
+    [InlineData("ordinary file", "b''")]
+    [InlineData("replaced number", "b''")]
+    [InlineData("long fdinfo", "b''")]
+    public void Parking_keeps_locks_and_is_otherwise_invisible(string scenario, string contents)
+    {
+        _folder.IsTracing = false;
+        string steps = scenario switch
+        {
+            "old SQLite" => """
+                a, b = os.open("data/a", os.O_RDWR), os.open("data/a", os.O_RDWR)
+                fcntl.lockf(b, fcntl.LOCK_SH); os.close(a); assert is_locked(b)
+                """,
+            "position" => """
+                a, b = os.open("data/a", FLAGS), os.open("data/a", FLAGS)
+                os.read(a, 6); os.close(a); assert os.read(os.open("data/a", FLAGS), 6) == b"SQLite"
+                """,
+            "flags" => """
+                a, b = os.open("data/a", FLAGS), os.open("data/a", FLAGS)
+                os.set_blocking(a, False); os.close(a); assert os.get_blocking(os.open("data/a", FLAGS))
+                """,
+            // A reader could open and lock the first file at any moment, without an intercepted call.
+            "other file" => """
+                a, b = os.open("data/a", FLAGS), os.open("data/a", os.O_RDONLY)
+                os.close(a); os.close(b); os.close(os.open("data/b", FLAGS)); assert is_open(a)
+                """,
+            "ordinary file" => """
+                reader, a = os.open("data/a", os.O_RDONLY), os.open("data/a", FLAGS)
+                os.close(a); assert not is_open(a)
+                a, b, c = [os.open("data/a", FLAGS) for _ in range(3)]
+                os.close(a); os.write(b, b"text"); os.close(b); assert not is_open(a) and not is_open(b)
+                """,
+            "replaced number" => """
+                a, b = os.open("data/a", FLAGS), os.open("data/a", FLAGS)
+                os.close(a); os.dup2(1023, a); assert os.open("data/a", os.O_RDWR | os.O_SYNC) == a
+                os.close(b); assert is_open(a)
+                """,
+            _ => """
+                a, b = os.open("data/a", FLAGS), os.open("data/a", FLAGS)
+                fcntl.lockf(a, fcntl.LOCK_EX, 1, 1 << 62); assert len(open(f"/proc/self/fdinfo/{a}").read()) > 116
+                os.lseek(a, 1 << 40, 0); os.close(a); assert not is_open(a)
+                """,
+        };
+        AssertSucceeds(
+            $$"""
+            FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW
+            def is_open(number): return os.path.realpath(f"/proc/self/fd/{number}").endswith("/data/a")
+            def is_locked(number): return "POSIX" in open(f"/proc/self/fdinfo/{number}").read()
+            with open("data/a", "wb") as file: file.write({{contents}})
+            pool = Pool(1); pool.submit(int).result()
+            {{steps}}
             """
         );
     }
