@@ -7,7 +7,7 @@ internal sealed class CallOrder
     // The renames at one path run in the order of their hints.
     private readonly Dictionary<TreePath, int> _renamedAt = [];
 
-    // A call without an event shows that its directory had lost its watch, so later calls there have no event either.
+    // A call without an event shows that its directory had lost its watch, so later calls there follow that loss.
     private readonly Dictionary<TreePath, int> _unwatchedAt = [];
 
     // A hidden call waits until the node has read the earlier hints.
@@ -26,7 +26,7 @@ internal sealed class CallOrder
     internal void OnUnpaired(NameChange change, int position)
     {
         // A failed rmdir has no event either, and is common.
-        if (change is { WasUnwatched: true, HadEvent: false } && (change.IsMove || !change.IsDirectory))
+        if (change is { IsHint: true, WasUnwatched: true, HadEvent: false } && (change.IsMove || !change.IsDirectory))
         {
             _unwatchedAt[change.Path.Parent] = position;
         }
@@ -35,8 +35,12 @@ internal sealed class CallOrder
     }
 
     internal bool IsTooEarly(NameChange change, int position) =>
-        position < Math.Max(_hiddenAt, Math.Max(FindEarliest(change.Path), FindEarliest(change.Target ?? change.Path)));
+        position < Math.Max(FindEarliest(change, change.Path), FindEarliest(change, change.Target ?? change.Path));
 
-    private int FindEarliest(TreePath path) =>
-        Math.Max(_renamedAt.GetValueOrDefault(path), _unwatchedAt.GetValueOrDefault(path.Parent));
+    // An event that follows a gap shows that the watch has returned, so it may also follow the calls without events.
+    private int FindEarliest(NameChange change, TreePath path) =>
+        Math.Max(
+            _renamedAt.GetValueOrDefault(path),
+            change.WasUnwatched ? 0 : Math.Max(_hiddenAt, _unwatchedAt.GetValueOrDefault(path.Parent))
+        );
 }

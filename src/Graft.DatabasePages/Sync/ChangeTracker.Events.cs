@@ -192,7 +192,12 @@ internal sealed partial class ChangeTracker
         )
         {
             TreePath? target = _watches.PathOf(change);
-            Removals.OnRenamed(source.Move, target, target is { } to && !IsIgnored(to, change.IsDirectory));
+            Removals.OnRenamed(
+                source.Move,
+                target,
+                target is { } to && !IsIgnored(to, change.IsDirectory),
+                wasUnwatched: MayLackEvents(target?.Parent ?? default)
+            );
             moved = source.Changes;
         }
 

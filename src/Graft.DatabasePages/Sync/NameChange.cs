@@ -46,8 +46,8 @@ internal sealed class NameChange(TreePath path, Remover remover, long pass, long
     /// <summary>The two events that may be one exchange, if this is the first of them.</summary>
     internal ReversedRename? Reversal { get; set; }
 
-    /// <summary>Whether the directory's events were already incomplete when the hint arrived.</summary>
-    internal bool WasUnwatched { get; init; }
+    /// <summary>Whether the directory's events were already incomplete when the change arrived.</summary>
+    internal bool WasUnwatched { get; set; }
 
     /// <summary>Whether the tree has the contents of every file that has had the hint's path.</summary>
     internal bool IsUnchanged { get; init; }

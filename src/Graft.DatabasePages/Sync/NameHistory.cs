@@ -202,7 +202,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
             entry.Vacate();
             (entry.Remover, entry.IsMovedOut) = (call.Remover, call.IsMove);
 
-            if (call.IsHint && entry.Partner is { Replacement: null } partner)
+            if (call.IsHint && entry.Partner is { } partner && partner.Latest != entry)
             {
                 // This saves a file. If the tree lacks the new version, only the old one can stand in for it.
                 if (

@@ -214,7 +214,11 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
         lock (_gate)
         {
             Remover remover = Attribute(isDirectory ? HiddenCalls.RemoveDirectory : HiddenCalls.Unlink, mayBeHidden);
-            var deletion = new NameChange(path, remover, _pass, time.GetTimestamp()) { IsDirectory = isDirectory };
+            var deletion = new NameChange(path, remover, _pass, time.GetTimestamp())
+            {
+                IsDirectory = isDirectory,
+                WasUnwatched = !mayBeHidden,
+            };
             _reversals.OnRemoved(deletion);
             Add(deletion, hints: -1, isIndependent ? Kind.DeletedIndependently : Kind.Deleted);
         }
@@ -234,6 +238,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
                 IsDirectory = isDirectory,
                 IsMove = true,
                 IsTargetUnknown = mayLackTarget,
+                WasUnwatched = !mayBeHidden,
             };
             _hiddenMove = move.Remover == Remover.Hidden ? move : _hiddenMove;
             _reversals.OnRemoved(move);
@@ -244,12 +249,13 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
     }
 
     /// <summary>Records that a move has ended inside the roots, at a path that is null if it is unknown.</summary>
-    internal void OnRenamed(NameChange move, TreePath? target, bool isReplicated)
+    internal void OnRenamed(NameChange move, TreePath? target, bool isReplicated, bool wasUnwatched)
     {
         lock (_gate)
         {
             (move.Target, move.IsTargetUnknown) = (target, target is null);
             move.IsTargetAnnounceable = isReplicated;
+            move.WasUnwatched |= wasUnwatched;
             _renamedSince.Add(move.Path);
             if (isReplicated && !move.IsDirectory)
             {

@@ -79,6 +79,48 @@ public sealed partial class DirectorySyncTests
     }
 
     [Fact]
+    public async Task A_late_hint_keeps_its_event_if_the_watch_has_returned_since_a_call_without_one()
+    {
+        ModelInode directory = AddDirectory("d");
+        (ModelInode file, ModelInode first) = (Write(directory, [1]), Write(_files.Root, [2], "first"));
+        await CommitAsync();
+        _files.Report(FileEventKind.Overflow, "");
+        Assert.True(_sync.IsScanPending());
+
+        _files.Delete(first);
+        _supervisor.Settling = () =>
+        {
+            _supervisor.Settling = null;
+            _files.Rename(directory, _files.Root, "e");
+            SendHint(FileHint.Removing, "r/first", "r/d");
+            SendHint(FileHint.RemovingDirectory, "r/d");
+            SendHint(FileHint.RenamingTo, "r/e");
+            Delete(file);
+        };
+        await CommitAsync();
+
+        Assert.Equal(["r/e"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public async Task The_published_version_returns_if_the_result_of_two_overlapping_saves_is_lost()
+    {
+        ModelInode old = Write(_files.Root, [1], "a");
+        await CommitAsync();
+        (ModelInode first, ModelInode second) = (Write(_files.Root, [2], "t1"), Write(_files.Root, [3], "t2"));
+
+        SendHint(FileHint.Removing, first.Path, old.Path);
+        SendHint(FileHint.Exchanging, old.Path);
+        _files.Exchange(first, old)();
+        SaveByExchange(second, first);
+        Delete(old);
+        _files.Delete(second);
+        await CommitAsync();
+
+        Assert.Equal("r/a=1", await UndoWipeAsync());
+    }
+
+    [Fact]
     public void A_retracted_hint_does_not_offset_an_outside_deletion()
     {
         var ledger = new RemovalLedger(_clock);

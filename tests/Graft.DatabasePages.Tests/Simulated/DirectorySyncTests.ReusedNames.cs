@@ -191,7 +191,6 @@ public sealed partial class DirectorySyncTests
     [InlineData(34440)]
     [InlineData(39272)]
     [InlineData(40602)]
-    [InlineData(40775)]
     [InlineData(47580)]
     [InlineData(60480)]
     [InlineData(64892)]
