@@ -202,6 +202,13 @@ internal static unsafe partial class Linux
             : throw new IOException($"Could not get the status of a file (fstat): {Describe(Error)}.");
     }
 
+    /// <summary>Returns <c>f_flags</c> of statfs(2) for a descriptor, or 0 on error.</summary>
+    internal static long ReadMountFlags(int descriptor)
+    {
+        long* status = stackalloc long[15];
+        return Call(SystemCall.OpenFileSystemStatus, descriptor, (nint)status) == 0 ? status[10] : 0;
+    }
+
     /// <summary>Returns whether this user may enter a directory, given a descriptor that another user opened.</summary>
     internal static bool MayEnter(int directory)
     {

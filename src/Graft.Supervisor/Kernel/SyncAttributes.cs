@@ -38,9 +38,8 @@ internal static unsafe class SyncAttributes
     /// <summary>Returns whether an open file's file system has the option <c>sync</c>.</summary>
     internal static bool IsMountedSync(int descriptor)
     {
-        // ST_SYNCHRONOUS in f_flags of struct statfs.
-        long* status = stackalloc long[15];
-        return Linux.Call(SystemCall.OpenFileSystemStatus, descriptor, (nint)status) == 0 && (status[10] & 0x10) != 0;
+        const int Synchronous = 0x10;
+        return (Linux.ReadMountFlags(descriptor) & Synchronous) != 0;
     }
 
     /// <summary>Returns whether it has <c>dirsync</c>. This is slow, because only the mount table shows that.</summary>

@@ -88,10 +88,11 @@ internal static class ExecRequest
     // The passed descriptor stays if the sandbox hides the directory or makes it read-only.
     private static unsafe int MoveToOwnMount(int directory)
     {
+        const int ReadOnly = 1;
         Span<byte> link = stackalloc byte[ProcessFolder.PathMax];
         Span<byte> path = stackalloc byte[CallerPath.LengthMax];
         ProcessFolder.WritePath(link, Environment.ProcessId, "/fd/"u8, directory);
-        if (Linux.ReadLink(link, path) < 0 || !Linux.MayWrite(path))
+        if (Linux.ReadLink(link, path) < 0)
         {
             return directory;
         }
@@ -99,9 +100,12 @@ internal static class ExecRequest
         fixed (byte* text = path)
         {
             int own = (int)Linux.Call(SystemCall.Open, (nint)text, Linux.PathOnly | Linux.CloseOnExecute);
-            bool isSame = own >= 0 && Linux.Examine(own).Identity == Linux.Examine(directory).Identity;
-            Linux.Call(SystemCall.Close, isSame ? directory : own);
-            return isSame ? own : directory;
+            bool isEquivalent =
+                own >= 0
+                && Linux.Examine(own).Identity == Linux.Examine(directory).Identity
+                && (Linux.ReadMountFlags(own) & ReadOnly) == 0;
+            Linux.Call(SystemCall.Close, isEquivalent ? directory : own);
+            return isEquivalent ? own : directory;
         }
     }
 
