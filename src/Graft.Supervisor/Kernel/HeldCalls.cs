@@ -372,7 +372,13 @@ internal sealed unsafe class HeldCalls(
         {
             // A process that is alone may have inherited placeholders instead of free numbers.
             int pooled = _pool.IsUsed ? FindPooled(call.Process, isOdd) : 0;
-            return pooled == 0 && IsCallerAlone ? AnyFree : pooled;
+            if (pooled == 0 && !IsCallerAlone)
+            {
+                _parked.Reclaim(call.Id, _caller.Process, call.Process);
+                return FindPooled(call.Process, isOdd);
+            }
+
+            return pooled == 0 ? AnyFree : pooled;
         }
 
         return IsCallerAlone ? AnyFree

@@ -10,9 +10,9 @@ namespace Graft.Supervisor;
 /// <param name="placeholder">The file that replaces the parked descriptors.</param>
 internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder placeholder)
 {
-    private const int ComparedFlags =
-        3 | Linux.DoNotFollow | Linux.CloseOnExecute | Linux.Synchronous | Linux.Append | Linux.DoNotWait | Direct;
-    private const int Direct = 0x4000;
+    // SQLite sets none of O_APPEND, O_NONBLOCK and O_DIRECT.
+    private const int ForeignFlags = Linux.Append | Linux.DoNotWait | 0x4000;
+    private const int ComparedFlags = 3 | Linux.DoNotFollow | Linux.CloseOnExecute | Linux.Synchronous | ForeignFlags;
 
     private readonly List<Parked> _parked = [];
 
@@ -26,23 +26,17 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
     {
         (int thread, int number) = (call.Process, unchecked((int)call.Argument0));
         Forget(process, number);
-        OnCall(thread);
-        _parked.RemoveAll(each => !Has(each.Process == process ? thread : each.Process, each.Number, each.File));
-        Parked[] own = [.. _parked.Where(each => each.Process == process)];
+        Parked[] own = List(process, thread);
         if (isAlone && own.Length == 0)
         {
             return false;
         }
 
-        ILookup<FileIdentity, int> used = ProcessFolder
-            .ListNumbers(thread, "/fd"u8)
-            .Where(other => other != number && !Array.Exists(own, each => each.Number == other))
-            .ToLookup(other => Examine(thread, other).Identity);
-
         // An empty file may be an ordinary one, so it needs another descriptor whose close will be intercepted.
-        int flags = 0;
+        ILookup<FileIdentity, int> used = ListUsed(thread, [number, .. own.Select(static each => each.Number)]);
         bool isParked =
-            used.Contains(file)
+            ProcessFolder.TryReadPosition(thread, number, out long position, out int flags)
+            && used.Contains(file)
             && (
                 isPromoted
                 || (
@@ -51,31 +45,38 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
                         : HasHeader(thread, number)
                 )
             )
+            // Other code than SQLite, which O_NOFOLLOW identifies, may depend on the position or on losing its lock.
+            && (position == 0 || (flags & Linux.DoNotFollow) != 0)
+            && (flags & ForeignFlags) == 0
             && !ProcessFolder.HasLock(thread, number)
-            && ProcessFolder.TryReadPosition(thread, number, out long position, out flags)
-            // O_NOFOLLOW normally identifies SQLite, which doesn't depend on the position.
-            && (position == 0 || TryRewind(process, number, file) || (flags & Linux.DoNotFollow) != 0);
+            && !used[file].Any(other => IsDuplicate(thread, number, other));
 
         // Another file's last descriptor may have been closed unseen, but a thread could open and lock that file now.
-        foreach (Parked each in own)
-        {
-            if (
+        Release(
+            call.Id,
+            own.Where(each =>
                 each.File == file
                     ? !isParked
                     : !used.Contains(each.File) && (isAlone || Examine(thread, each.Number).LinkCount == 0)
             )
-            {
-                using IDisposable? raised = limits.Allow(process, each.Number);
-                _ = placeholder.TryInstall(call.Id, each.Number) && _parked.Remove(each);
-            }
-        }
-
+        );
         if (isParked)
         {
-            _parked.Add(new Parked(process, number, file, flags & ComparedFlags) { Closer = thread });
+            _parked.Add(
+                new Parked(process, number, file, flags & ComparedFlags) { Closer = thread, HasMoved = position != 0 }
+            );
         }
 
         return isParked;
+    }
+
+    /// <summary>Frees the numbers of files whose last descriptor was closed unseen, so that an open succeeds.</summary>
+    /// <remarks>A read-only connection that opens and locks such a file during this call can lose its lock.</remarks>
+    internal void Reclaim(ulong call, int process, int thread)
+    {
+        Parked[] own = List(process, thread);
+        ILookup<FileIdentity, int> used = ListUsed(thread, [.. own.Select(static each => each.Number)]);
+        Release(call, own.Where(each => !used.Contains(each.File) && !each.MayBeClosedAgain));
     }
 
     /// <summary>Returns a parked descriptor that can be the result of an open, or null.</summary>
@@ -86,8 +87,14 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
             each.IsOf(process, file)
             && each.Flags == (flags & ComparedFlags)
             && Has(thread, each.Number, file)
-            && !(each.Closer is { } closer && Has(closer, each.Number, file))
+            && !each.MayBeClosedAgain
         );
+        if (found is { HasMoved: true } && Linux.Duplicate(process, found.Number, file) is >= 0 and int copy)
+        {
+            Linux.Call(SystemCall.Seek, copy);
+            Linux.Call(SystemCall.Close, copy);
+        }
+
         return found?.Number;
     }
 
@@ -101,6 +108,22 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
     internal void Forget(int process, int number) =>
         _parked.RemoveAll(each => each.Process == process && each.Number == number);
 
+    private Parked[] List(int process, int thread)
+    {
+        OnCall(thread);
+        _parked.RemoveAll(each => !Has(each.Process == process ? thread : each.Process, each.Number, each.File));
+        return [.. _parked.Where(each => each.Process == process)];
+    }
+
+    private void Release(ulong call, IEnumerable<Parked> released)
+    {
+        foreach (Parked each in released)
+        {
+            using IDisposable? raised = limits.Allow(each.Process, each.Number);
+            _ = placeholder.TryInstall(call, each.Number) && _parked.Remove(each);
+        }
+    }
+
     private void OnCall(int thread)
     {
         foreach (Parked each in _parked.Where(each => each.Closer == thread))
@@ -109,10 +132,17 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
         }
     }
 
+    private static ILookup<FileIdentity, int> ListUsed(int thread, int[] excluded) =>
+        ProcessFolder.ListNumbers(thread, "/fd"u8).Except(excluded).ToLookup(each => Examine(thread, each).Identity);
+
     private static bool Has(int thread, int number, FileIdentity file) => Examine(thread, number).Identity == file;
 
     private static FileStatus Examine(int thread, int number) =>
         ProcessFolder.TryExamine(thread, number, out FileStatus status) ? status : default;
+
+    // The type 0 is KCMP_FILE (kcmp(2)).
+    private static bool IsDuplicate(int thread, int number, int other) =>
+        Linux.Call(SystemCall.CompareResources, thread, thread, 0, number, other) == 0;
 
     private static bool HasHeader(int thread, int number)
     {
@@ -123,18 +153,14 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
         return isRead && start.SequenceEqual(DatabaseHeader.Magic);
     }
 
-    private static bool TryRewind(int process, int number, FileIdentity file)
-    {
-        int copy = Linux.Duplicate(process, number, file);
-        bool isRewound = Linux.Call(SystemCall.Seek, copy) == 0;
-        Linux.Call(SystemCall.Close, copy);
-        return isRewound;
-    }
-
     private sealed record Parked(int Process, int Number, FileIdentity File, int Flags)
     {
         /// <summary>The thread that may still repeat its close, if a signal has discarded the response.</summary>
         internal int? Closer { get; set; }
+
+        internal bool HasMoved { get; init; }
+
+        internal bool MayBeClosedAgain => Closer is { } closer && Has(closer, Number, File);
 
         internal bool IsOf(int process, FileIdentity file) => Process == process && File == file;
     }

@@ -96,6 +96,7 @@ internal enum SystemCall
     FlushFileSystem = 306,
     SendMessages = 307,
     ReadMemory = 310,
+    CompareResources = 312,
     SetScheduling = 314,
     GetScheduling = 315,
     RenameAt2 = 316,

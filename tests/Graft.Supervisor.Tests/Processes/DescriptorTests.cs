@@ -161,8 +161,8 @@ public sealed class DescriptorTests : IDisposable
             threads = [each.submit(threading.get_native_id).result() for each in (closer, locker)]
             c = sqlite3.connect("data/a.db"); c.execute("create table t(a)"); c.close()
             files = [os.open("data/a.db", os.O_RDWR) for _ in range(128)]
-            reader = os.open("data/a.db", os.O_RDONLY)
-            files += [fcntl.fcntl(reader, fcntl.F_DUPFD, 872) for _ in range(2)]
+            for reader in [os.open("data/a.db", os.O_RDONLY) for _ in range(2)]:
+                files.append(fcntl.fcntl(reader, fcntl.F_DUPFD, 872)); os.close(reader)
             supervisor = os.getppid()
             while len(files) > 1:
                 os.kill(supervisor, signal.SIGSTOP)
@@ -192,9 +192,9 @@ public sealed class DescriptorTests : IDisposable
             assert count() == 2 and kept.execute("select count(*) from t").fetchall() == [(50,)]
             for _ in range(2):
                 file = os.open("data/a.db", os.O_RDWR); fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB); os.close(file)
-                assert count() == 1
                 file = os.open("data/a.db", os.O_RDWR); assert os.read(file, 6) == b"SQLite"; os.close(file)
-            assert count() == 2
+            assert count() == 1
+            commit()
             kept.close()
             assert count() == 0
 
@@ -212,7 +212,9 @@ public sealed class DescriptorTests : IDisposable
     [InlineData("old SQLite", "b''")]
     [InlineData("old SQLite", "b'SQLite format 3\\0'")]
     [InlineData("position", "b'SQLite format 3\\0'")]
+    [InlineData("duplicate", "b'SQLite format 3\\0'")]
     [InlineData("flags", "b''")]
+    [InlineData("many files", "b''")]
     [InlineData("other file", "b'SQLite format 3\\0'")]
     [InlineData("ordinary file", "b''")]
     [InlineData("replaced number", "b''")]
@@ -232,7 +234,18 @@ public sealed class DescriptorTests : IDisposable
                 """,
             "flags" => """
                 a, b = os.open("data/a", FLAGS), os.open("data/a", FLAGS)
-                os.set_blocking(a, False); os.close(a); assert os.get_blocking(os.open("data/a", FLAGS))
+                for _ in range(400):
+                    os.set_blocking(a, False); os.close(a); a = os.open("data/a", FLAGS); assert os.get_blocking(a)
+                """,
+            "duplicate" => """
+                a = os.open("data/a", FLAGS); os.read(a, 3); b = os.dup(a); os.close(a)
+                assert os.read(os.open("data/a", FLAGS), 2) == b"SQ" and os.read(b, 3) == b"ite"
+                """,
+            "many files" => """
+                for name in range(50):
+                    files = [os.open(f"data/{name}", FLAGS) for _ in range(8)]
+                    os.pwrite(files[0], b"SQLite format 3\0", 0)
+                    for each in files + [os.open(f"data/{name}", os.O_RDONLY)]: os.close(each)
                 """,
             // A reader could open and lock the first file at any moment, without an intercepted call.
             "other file" => """
