@@ -60,7 +60,7 @@ internal sealed partial class ChangeTracker
                     RequestPassIfLate(path);
                     break;
                 case FileHint.RenamingFileTo:
-                    Removals.AnnounceTarget(path, hint);
+                    Removals.AnnounceTarget(path, hint, MayLackEvents(path.Parent));
                     Mark(path.Root);
                     break;
                 case FileHint.RemovingHidden:
@@ -70,7 +70,9 @@ internal sealed partial class ChangeTracker
                     Removals.Retract(path);
                     MarkName(path);
                     break;
-                case FileHint.RenamingTo or FileHint.Exchanging when Removals.AnnounceTarget(path, hint) is { } source:
+                case FileHint.RenamingTo
+                or FileHint.Exchanging
+                    when Removals.AnnounceTarget(path, hint, MayLackEvents(path.Parent)) is { } source:
                     MarkName(source);
                     MarkName(path);
                     break;

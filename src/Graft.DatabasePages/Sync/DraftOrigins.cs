@@ -139,7 +139,7 @@ internal sealed class DraftOrigins(
             && (isDirectory || fate.Remover != Remover.Application)
             && (fate.Path != path || fate.IsTargetUnknown);
         return (isElsewhere || IsDisplaced(origin, path, status))
-            && (!isDirectory || (AllowsMoves && (fate.IsConfirmed || inodes.Find(status.Inode) != origin)))
+            && (!isDirectory || AllowsMoves)
             && !tracker.Databases.Paths.Any(database => database.IsAtOrBelow(path));
     }
 

@@ -53,18 +53,18 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
             if (call.IsExchange)
             {
-                Exchange(entry, other, outcome);
+                Exchange(entry, other);
                 (entry.IsPartnerUnchanged, other.IsPartnerUnchanged) = (call.IsTargetUnchanged, call.IsUnchanged);
                 if (call.IsTargetDirectory != call.IsDirectory)
                 {
-                    Exchange(Resolve(call.Path, !call.IsDirectory), Resolve(target, !call.IsDirectory), outcome);
+                    Exchange(Resolve(call.Path, !call.IsDirectory), Resolve(target, !call.IsDirectory));
                 }
 
                 return true;
             }
 
             bool isOnlyOutside = !entry.IsRenamed || entry.IsRenamedOnlyFromOutside;
-            Rename(entry, other, outcome);
+            Rename(entry, other);
             if (call.Remover == Remover.Outside)
             {
                 (entry.IsRenamedFromOutside, entry.IsRenamedOnlyFromOutside) = (true, isOnlyOutside);
@@ -145,7 +145,6 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         {
             IsRenamed = entry.IsRenamed,
             IsRenamedOnlyFromOutside = entry.IsRenamedOnlyFromOutside,
-            IsConfirmed = entry.IsConfirmed,
             IsUnlinked = published.IsUnlinked,
             Home = published.Home,
             IsReplaced = entry != published,
@@ -189,7 +188,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         else if (call is { Remover: Remover.Hidden, IsTargetUnknown: true })
         {
             entry.Vacate();
-            entry.OnRenamed(outcome);
+            entry.OnRenamed();
             entry.IsTargetUnknown = true;
         }
         else if (outcome == CallOutcome.Unknown && call is { IsDirectory: true, IsMove: false })
@@ -227,25 +226,25 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
     }
 
-    private static void Rename(Entry entry, Entry replaced, CallOutcome outcome)
+    private static void Rename(Entry entry, Entry replaced)
     {
         entry.Vacate();
         entry.PutAt(replaced.Parent!, replaced.Name);
-        entry.OnRenamed(outcome);
+        entry.OnRenamed();
         entry.IsStored |= replaced.IsStored;
 
         // The replacement's contents may never be published. A directory keeps what outside processes deleted from it.
         replaced.Replacement = entry;
     }
 
-    private static void Exchange(Entry one, Entry other, CallOutcome outcome)
+    private static void Exchange(Entry one, Entry other)
     {
         (Entry parent, TreePath name) = (one.Parent!, one.Name);
         (one.Vacated, other.Vacated) = (one.Place, other.Place);
         one.PutAt(other.Parent!, other.Name);
         other.PutAt(parent, name);
-        one.OnRenamed(outcome);
-        other.OnRenamed(outcome);
+        one.OnRenamed();
+        other.OnRenamed();
         (one.Partner, other.Partner) = one.IsDirectory ? (null, null) : (other, one);
     }
 
@@ -350,8 +349,6 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         internal bool IsRenamedOnlyFromOutside { get; set; }
 
-        internal bool IsConfirmed { get; private set; }
-
         internal bool IsUnlinked { get; set; }
 
         internal bool IsTargetUnknown { get; set; }
@@ -365,10 +362,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         /// <summary>Leaves the name to a new entry.</summary>
         internal void Vacate() => new Entry(null, isDirectory).PutAt(Parent!, Name);
 
-        internal void OnRenamed(CallOutcome outcome)
-        {
+        internal void OnRenamed() =>
             (IsRenamed, IsRenamedOnlyFromOutside, IsMissing, Remover, Partner) = (true, false, false, null, null);
-            IsConfirmed |= outcome == CallOutcome.Succeeded;
-        }
     }
 }

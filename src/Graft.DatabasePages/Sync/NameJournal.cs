@@ -162,7 +162,10 @@ internal static class NameJournal
         // A call whose event was missed may repeat an earlier hidden call.
         bool TryPop(int hint, TreePath? target) =>
             events.GetValueOrDefault(KeyOf(changes[hint], target)) is { Count: > 0 } earlier
-            && !(changes[hint].WasUnwatched && changes[earlier.Peek()].Remover == Remover.Hidden)
+            && (
+                changes[hint] is { WasUnwatched: false, IsTargetUnknown: false }
+                || changes[earlier.Peek()].Remover != Remover.Hidden
+            )
             && TryPair(changes, partners, hint, earlier.Peek())
             && earlier.TryPop(out _);
     }

@@ -128,7 +128,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
     /// <summary>Turns the last announced removal, or the last two for an exchange, into a rename.</summary>
     /// <returns>The rename's source.</returns>
-    internal TreePath? AnnounceTarget(TreePath target, FileHint hint)
+    internal TreePath? AnnounceTarget(TreePath target, FileHint hint, bool mayLackTarget = false)
     {
         lock (_gate)
         {
@@ -147,6 +147,7 @@ internal sealed class RemovalLedger(TimeProvider time, int pathsMax = 1_000_000)
 
             (call.Target, call.IsExchange, call.IsMove) = (target, isExchange, true);
             call.IsDirectory |= hint == FileHint.RenamingTo;
+            call.IsTargetUnknown = mayLackTarget;
             _hints = default;
             _renamedSince.Add(call.Path);
             return call.Path;

@@ -172,6 +172,7 @@ public sealed partial class DirectorySyncTests
     [InlineData(4702)]
     [InlineData(5567)]
     [InlineData(8283)]
+    [InlineData(9330)]
     [InlineData(10935)]
     [InlineData(11109)]
     [InlineData(11201)]
@@ -202,6 +203,8 @@ public sealed partial class DirectorySyncTests
     [InlineData(133016)]
     [InlineData(136452)]
     [InlineData(143558)]
+    [InlineData(168971)]
+    [InlineData(238172)]
     [MemberData(nameof(CallSeeds))]
     public async Task A_restoration_undoes_exactly_the_outside_deletions_among_all_kinds_of_calls(int seed)
     {
