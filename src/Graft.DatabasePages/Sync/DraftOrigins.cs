@@ -139,7 +139,7 @@ internal sealed class DraftOrigins(
             && (isDirectory || fate.Remover != Remover.Application)
             && (fate.Path != path || fate.IsTargetUnknown);
         return (isElsewhere || IsDisplaced(origin, path, status))
-            && (!isDirectory || AllowsMoves)
+            && (!isDirectory || (AllowsMoves && (fate.IsConfirmed || !IsSameInode(origin, path, status))))
             && !tracker.Databases.Paths.Any(database => database.IsAtOrBelow(path));
     }
 

@@ -11,6 +11,9 @@ internal readonly record struct EntryFate(TreePath Path, Remover? Remover)
     /// <summary>Whether outside processes have made all of those renames.</summary>
     internal bool IsRenamedOnlyFromOutside { get; init; }
 
+    /// <summary>Whether an event confirms such a rename.</summary>
+    internal bool IsConfirmed { get; init; }
+
     /// <summary>Whether the application has replaced the file by an exchange, and then deleted it.</summary>
     internal bool IsUnlinked { get; init; }
 

@@ -53,18 +53,18 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
             if (call.IsExchange)
             {
-                Exchange(entry, other);
+                Exchange(entry, other, outcome);
                 (entry.IsPartnerUnchanged, other.IsPartnerUnchanged) = (call.IsTargetUnchanged, call.IsUnchanged);
                 if (call.IsTargetDirectory != call.IsDirectory)
                 {
-                    Exchange(Resolve(call.Path, !call.IsDirectory), Resolve(target, !call.IsDirectory));
+                    Exchange(Resolve(call.Path, !call.IsDirectory), Resolve(target, !call.IsDirectory), outcome);
                 }
 
                 return true;
             }
 
             bool isOnlyOutside = !entry.IsRenamed || entry.IsRenamedOnlyFromOutside;
-            Rename(entry, other);
+            Rename(entry, other, outcome);
             if (call.Remover == Remover.Outside)
             {
                 (entry.IsRenamedFromOutside, entry.IsRenamedOnlyFromOutside) = (true, isOnlyOutside);
@@ -145,6 +145,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         {
             IsRenamed = entry.IsRenamed,
             IsRenamedOnlyFromOutside = entry.IsRenamedOnlyFromOutside,
+            IsConfirmed = entry.IsConfirmed,
             IsUnlinked = published.IsUnlinked,
             Home = published.Home,
             IsReplaced = entry != published,
@@ -188,7 +189,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         else if (call is { Remover: Remover.Hidden, IsTargetUnknown: true })
         {
             entry.Vacate();
-            entry.OnRenamed();
+            entry.OnRenamed(outcome);
             entry.IsTargetUnknown = true;
         }
         else if (outcome == CallOutcome.Unknown && call is { IsDirectory: true, IsMove: false })
@@ -226,25 +227,25 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
     }
 
-    private static void Rename(Entry entry, Entry replaced)
+    private static void Rename(Entry entry, Entry replaced, CallOutcome outcome)
     {
         entry.Vacate();
         entry.PutAt(replaced.Parent!, replaced.Name);
-        entry.OnRenamed();
+        entry.OnRenamed(outcome);
         entry.IsStored |= replaced.IsStored;
 
         // The replacement's contents may never be published. A directory keeps what outside processes deleted from it.
         replaced.Replacement = entry;
     }
 
-    private static void Exchange(Entry one, Entry other)
+    private static void Exchange(Entry one, Entry other, CallOutcome outcome)
     {
         (Entry parent, TreePath name) = (one.Parent!, one.Name);
         (one.Vacated, other.Vacated) = (one.Place, other.Place);
         one.PutAt(other.Parent!, other.Name);
         other.PutAt(parent, name);
-        one.OnRenamed();
-        other.OnRenamed();
+        one.OnRenamed(outcome);
+        other.OnRenamed(outcome);
         (one.Partner, other.Partner) = one.IsDirectory ? (null, null) : (other, one);
     }
 
@@ -349,6 +350,8 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         internal bool IsRenamedOnlyFromOutside { get; set; }
 
+        internal bool IsConfirmed { get; private set; }
+
         internal bool IsUnlinked { get; set; }
 
         internal bool IsTargetUnknown { get; set; }
@@ -362,7 +365,10 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         /// <summary>Leaves the name to a new entry.</summary>
         internal void Vacate() => new Entry(null, isDirectory).PutAt(Parent!, Name);
 
-        internal void OnRenamed() =>
+        internal void OnRenamed(CallOutcome outcome)
+        {
             (IsRenamed, IsRenamedOnlyFromOutside, IsMissing, Remover, Partner) = (true, false, false, null, null);
+            IsConfirmed |= outcome == CallOutcome.Succeeded;
+        }
     }
 }

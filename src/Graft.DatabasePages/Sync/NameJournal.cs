@@ -162,12 +162,12 @@ internal static class NameJournal
         // A call whose event was missed may repeat an earlier hidden call.
         bool TryPop(int hint, TreePath? target) =>
             events.GetValueOrDefault(KeyOf(changes[hint], target)) is { Count: > 0 } earlier
-            && (
-                changes[hint] is { WasUnwatched: false, IsTargetUnknown: false }
-                || changes[earlier.Peek()].Remover != Remover.Hidden
-            )
+            && !(changes[earlier.Peek()].Remover == Remover.Hidden && MayLack(changes[hint], changes[earlier.Peek()]))
             && TryPair(changes, partners, hint, earlier.Peek())
             && earlier.TryPop(out _);
+
+        static bool MayLack(NameChange hint, NameChange change) =>
+            hint.WasUnwatched || (hint.IsTargetUnknown && !change.LacksTarget);
     }
 
     // Only their order shows which of several identical hints belongs to which event. An event that is too early for

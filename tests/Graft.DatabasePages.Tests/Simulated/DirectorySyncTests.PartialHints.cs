@@ -121,6 +121,54 @@ public sealed partial class DirectorySyncTests
     }
 
     [Fact]
+    public async Task A_failed_rename_without_events_duplicates_no_directory_before_it_is_retracted()
+    {
+        Write(AddDirectory("d"), [1]);
+        await CommitAsync();
+        _files.Report(FileEventKind.Overflow, "");
+
+        SendHint(FileHint.Removing, "r/d");
+        SendHint(FileHint.RemovingDirectory, "r/d");
+        SendHint(FileHint.RenamingTo, "r/e");
+        await CommitAsync();
+
+        Assert.Equal(["r/d", "r/d/file"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public async Task A_directory_follows_a_rename_without_events_although_a_new_one_has_its_name_and_inode_number()
+    {
+        ModelInode directory = AddDirectory("d");
+        Write(directory, [1]);
+        await CommitAsync();
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        _files.Report(FileEventKind.Overflow, "");
+
+        RenameAsApplication(directory, "e");
+        Array.ForEach([.. directory.Walk().Reverse()], _files.Delete);
+        Assert.Equal(directory.Number, AddDirectory("d").Number);
+        await CommitAsync();
+
+        Assert.Equal(["r/d", "r/e", "r/e/file"], await RestoreTrashAsync());
+    }
+
+    [Fact]
+    public async Task A_late_hint_explains_its_move_into_a_new_directory_during_a_hidden_rename()
+    {
+        ModelInode file = Write(_files.Root, [1], "a");
+        await CommitAsync();
+
+        ModelInode directory = AddDirectory("d");
+        DuringHidden(HiddenCalls.Rename, () => _files.Rename(file, directory, "a"));
+        SendHint(FileHint.Removing, "r/a");
+        SendHint(FileHint.RenamingFileTo, "r/d/a");
+        Delete(file);
+        await CommitAsync();
+
+        Assert.Equal(["r/d"], await RestoreTrashAsync());
+    }
+
+    [Fact]
     public void A_retracted_hint_does_not_offset_an_outside_deletion()
     {
         var ledger = new RemovalLedger(_clock);

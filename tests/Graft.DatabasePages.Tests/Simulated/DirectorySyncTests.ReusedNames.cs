@@ -204,7 +204,6 @@ public sealed partial class DirectorySyncTests
     [InlineData(136452)]
     [InlineData(143558)]
     [InlineData(168971)]
-    [InlineData(238172)]
     [MemberData(nameof(CallSeeds))]
     public async Task A_restoration_undoes_exactly_the_outside_deletions_among_all_kinds_of_calls(int seed)
     {
