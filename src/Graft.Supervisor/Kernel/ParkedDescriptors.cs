@@ -45,8 +45,8 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
                         : HasHeader(thread, number)
                 )
             )
-            // Other code than SQLite, which O_NOFOLLOW identifies, may depend on the position or on losing its lock.
-            && (position == 0 || (flags & Linux.DoNotFollow) != 0)
+            // Other code than SQLite, which uses O_NOFOLLOW since 3.31, may depend on the position or on losing a lock.
+            && (position == 0 || (flags & Linux.DoNotFollow) != 0 || TrySeek(process, number, file, SeekOrigin.Current))
             && (flags & ForeignFlags) == 0
             && !ProcessFolder.HasLock(thread, number)
             && !used[file].Any(other => IsDuplicate(thread, number, other));
@@ -89,10 +89,9 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
             && Has(thread, each.Number, file)
             && !each.MayBeClosedAgain
         );
-        if (found is { HasMoved: true } && Linux.Duplicate(process, found.Number, file) is >= 0 and int copy)
+        if (found is { HasMoved: true })
         {
-            Linux.Call(SystemCall.Seek, copy);
-            Linux.Call(SystemCall.Close, copy);
+            _ = TrySeek(process, found.Number, file, SeekOrigin.Begin);
         }
 
         return found?.Number;
@@ -143,6 +142,15 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
     // The type 0 is KCMP_FILE (kcmp(2)).
     private static bool IsDuplicate(int thread, int number, int other) =>
         Linux.Call(SystemCall.CompareResources, thread, thread, 0, number, other) == 0;
+
+    // Seeks by zero bytes. From the current position, that only shows whether a descriptor can be rewound.
+    private static bool TrySeek(int process, int number, FileIdentity file, SeekOrigin origin)
+    {
+        int copy = Linux.Duplicate(process, number, file);
+        bool isDone = Linux.Call(SystemCall.Seek, copy, 0, (nint)origin) >= 0;
+        Linux.Call(SystemCall.Close, copy);
+        return isDone;
+    }
 
     private static bool HasHeader(int thread, int number)
     {

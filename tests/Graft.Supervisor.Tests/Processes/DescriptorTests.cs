@@ -193,8 +193,7 @@ public sealed class DescriptorTests : IDisposable
             for _ in range(2):
                 file = os.open("data/a.db", os.O_RDWR); fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB); os.close(file)
                 file = os.open("data/a.db", os.O_RDWR); assert os.read(file, 6) == b"SQLite"; os.close(file)
-            assert count() == 1
-            commit()
+            assert count() == 2
             kept.close()
             assert count() == 0
 
@@ -226,7 +225,7 @@ public sealed class DescriptorTests : IDisposable
         {
             "old SQLite" => """
                 a, b = os.open("data/a", os.O_RDWR), os.open("data/a", os.O_RDWR)
-                fcntl.lockf(b, fcntl.LOCK_SH); os.close(a); assert is_locked(b)
+                os.read(a, 100); fcntl.lockf(b, fcntl.LOCK_SH); os.close(a); assert is_locked(b)
                 """,
             "position" => """
                 a, b = os.open("data/a", FLAGS), os.open("data/a", FLAGS)
