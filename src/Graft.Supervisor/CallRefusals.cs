@@ -60,8 +60,9 @@ internal sealed class CallRefusals(CallListener listener, NodeSocket node, int p
         listener.Finish(call.Id, error);
         Report(
             "Graft can't inspect one of the application's processes, usually because the process runs as a different "
-                + "user. That process can't write to SQLite databases. Run all processes as the same user with "
-                + "--run-as, or give the container the SYS_PTRACE capability."
+                + "user. That process can't write to SQLite databases, or open other files as SQLite does, which also "
+                + "stops MariaDB. Run all processes as the same user with --run-as, or give the container the "
+                + "SYS_PTRACE capability."
         );
     }
 
