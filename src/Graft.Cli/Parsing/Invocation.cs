@@ -312,6 +312,19 @@ internal sealed class Invocation
     internal string? FlagValue(Setting setting) =>
         FlagsThat(each => each == setting) is [_, .., var last] ? last : null;
 
+    /// <summary>Returns the flags that chose the cluster, quoted for a command that the user may paste.</summary>
+    internal string DescribeCluster()
+    {
+        string[] cluster = FlagsThat(static each => each == SettingCatalog.Cluster);
+        string[] words =
+        [
+            .. cluster is [_, .. var addresses] ? ["-c", string.Join(',', addresses)] : cluster,
+            .. FlagsThat(static each => each == SettingCatalog.Context),
+            .. ConfigFlag,
+        ];
+        return string.Concat(words.Select(static word => $" {ShellWord.Of(word)}"));
+    }
+
     private Invocation With(DatabaseChoice selection)
     {
         if (selection == Selection)

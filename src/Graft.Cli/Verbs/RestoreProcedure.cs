@@ -68,7 +68,8 @@ internal static class RestoreProcedure
     private static string DescribeUndo(Invocation run, RestoreRequest request, string arguments)
     {
         string key = run.Typed.GetValue(EncryptionFlags.Key) is { } path ? $" --archive-key {ShellWord.Of(path)}" : "";
-        return $"to undo: {run.Terminal.Name} restore {arguments}{(request.Encrypts ? $" --encrypt{key}" : "")}\n";
+        string encryption = request.Encrypts ? $" --encrypt{key}" : "";
+        return $"to undo: {run.Terminal.Name} restore {arguments}{encryption}{run.DescribeCluster()}\n";
     }
 
     private static string? ChooseSafetyCopy(RestoreRequest request, RestoreScope scope)

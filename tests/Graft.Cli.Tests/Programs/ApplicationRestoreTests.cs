@@ -72,6 +72,7 @@ public sealed class ApplicationRestoreTests
         Assert.True(
             node.Tree.TryFind(TreePath.Of("data/same"), out TreeEntry after) && after.Version == before.Version
         );
+        Assert.EndsWith($" -c {node.Server.Address}\n", restore.Out);
         await node.RestoreAsync(restore.Out.Split("to undo: graft restore ")[1].Trim().Split(' '));
         Assert.Equal("data/changed=old data/gone/file=old data/kind=old data/same=old keys/key=old", Files(node));
     }
