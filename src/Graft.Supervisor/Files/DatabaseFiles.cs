@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using System.Text;
 
 namespace Graft.Supervisor;
@@ -10,9 +9,6 @@ namespace Graft.Supervisor;
 /// </remarks>
 internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 {
-    private const int GetLock = 36;
-    private const int SetLock = 37;
-
     // O_NOFOLLOW and O_NONBLOCK, in case something other than a regular file has taken a sidecar's place.
     private const int OpenFlags = 0x20000 | Linux.DoNotWait | Linux.CloseOnExecute;
 
@@ -200,7 +196,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
     public bool HasExclusiveLock(in HeldCall call)
     {
-        ByteRange held = Test(SqliteLock.Database);
+        FileLock held = Test(SqliteLock.Database);
         if (held.Kind != LockKind.Write || held.Process <= 0 || held.Process == call.Process)
         {
             // An open file description lock belongs to no process.
@@ -246,11 +242,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     }
 
     /// <summary>Acquires, converts or releases a lock without waiting.</summary>
-    internal bool TrySetLock(SqliteLock range, LockKind kind)
-    {
-        ByteRange wanted = Describe(range, kind);
-        return Linux.Call(SystemCall.FileControl, DescriptorOf(range), SetLock, (nint)(&wanted)) == 0;
-    }
+    internal bool TrySetLock(SqliteLock range, LockKind kind) => Describe(range, kind).TrySet(DescriptorOf(range));
 
     /// <summary>Returns whether the main file starts like a SQLite database.</summary>
     internal bool HasHeader()
@@ -261,7 +253,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     }
 
     // SHARED_FIRST and SHARED_SIZE are in SQLite's os.h, and the other offsets in https://sqlite.org/walformat.html.
-    private static ByteRange Describe(SqliteLock range, LockKind kind)
+    private static FileLock Describe(SqliteLock range, LockKind kind)
     {
         (long start, long length) = range switch
         {
@@ -271,7 +263,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
             SqliteLock.Readers => (123, 5),
             _ => (128, 1),
         };
-        return new ByteRange
+        return new FileLock
         {
             Kind = kind,
             Start = start,
@@ -290,13 +282,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     private int DescriptorOf(SqliteLock range) =>
         _descriptors[(int)(range == SqliteLock.Database ? FileRole.Main : FileRole.Shared)];
 
-    private ByteRange Test(SqliteLock range)
-    {
-        ByteRange found = Describe(range, LockKind.Write);
-        return Linux.Call(SystemCall.FileControl, DescriptorOf(range), GetLock, (nint)(&found)) == 0
-            ? found
-            : new ByteRange { Kind = LockKind.None };
-    }
+    private FileLock Test(SqliteLock range) => Describe(range, LockKind.Write).Test(DescriptorOf(range));
 
     // The main file may have been read-only when we opened it.
     private void MakeWritable()
@@ -325,16 +311,5 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
         _descriptors[(int)role] = file;
         _identities[(int)role] = file >= 0 ? Linux.Examine(file).Identity : default;
         Rebound?.Invoke(role, old, _identities[(int)role]);
-    }
-
-    // The kernel's struct flock.
-    [StructLayout(LayoutKind.Sequential)]
-    private struct ByteRange
-    {
-        internal LockKind Kind;
-        internal short From;
-        internal long Start;
-        internal long Length;
-        internal int Process;
     }
 }

@@ -5,10 +5,9 @@ namespace Graft.Supervisor;
 /// Such a process can't make a <see cref="DescriptorReservation"/>. It gets placeholders while its only thread is
 /// suspended in <c>clone</c>. From then on, an open replaces only a placeholder, and a close puts one back.
 /// </remarks>
-/// <param name="listener">The source of the calls.</param>
 /// <param name="limits">Raises the limit for open files.</param>
 /// <param name="placeholder">The file that occupies the numbers.</param>
-internal sealed class DescriptorPool(CallListener listener, OpenFileLimits limits, Placeholder placeholder)
+internal sealed class DescriptorPool(OpenFileLimits limits, Placeholder placeholder)
 {
     internal static readonly (int First, int Count)[] Ranges =
     [
@@ -20,10 +19,6 @@ internal sealed class DescriptorPool(CallListener listener, OpenFileLimits limit
     [
         .. Ranges.SelectMany(static range => Enumerable.Range(range.First, range.Count).Reverse()),
     ];
-
-    // Each thread's last close. A signal can discard the response, and the repeated call would close the number's next
-    // file. So no other thread gets the number until the closer has exited, or has opened or closed another file.
-    private readonly Dictionary<int, (int Process, int Number)> _closes = [];
 
     /// <summary>Whether any process has been given placeholders.</summary>
     internal bool IsUsed { get; private set; }
@@ -49,24 +44,11 @@ internal sealed class DescriptorPool(CallListener listener, OpenFileLimits limit
     internal bool IsFilled(int thread) => List(thread).Any();
 
     /// <summary>Returns the number of a placeholder that a suspended thread can receive, or 0.</summary>
-    /// <param name="process">The thread's process, or null if other processes may share its table.</param>
     /// <param name="thread">The thread.</param>
     /// <param name="isOdd">Whether to prefer an odd or an even number.</param>
-    internal int Find(int? process, int thread, bool? isOdd)
+    /// <param name="closing">The numbers of <see cref="RecentCloses"/>.</param>
+    internal int Find(int thread, bool? isOdd, HashSet<int> closing)
     {
-        HashSet<int> closing = [];
-        foreach ((int closer, (int owner, int number)) in _closes)
-        {
-            if (closer == thread || !placeholder.IsAt(closer, number))
-            {
-                _closes.Remove(closer);
-            }
-            else if (owner == (process ?? owner))
-            {
-                closing.Add(number);
-            }
-        }
-
         // One placeholder always remains, for IsFilled.
         int other = 0;
         foreach (int number in List(thread).Skip(1).Where(number => !closing.Contains(number)))
@@ -82,19 +64,11 @@ internal sealed class DescriptorPool(CallListener listener, OpenFileLimits limit
         return other;
     }
 
-    /// <summary>Completes a close, but keeps the number. Returns false if the call still needs a response.</summary>
+    /// <summary>Closes the descriptor of a call that stays suspended, but keeps the number.</summary>
     internal bool TryKeep(in Notification call, int process, int number)
     {
-        using (limits.Allow(process, number))
-        {
-            if (!ProcessFolder.TryExamine(call.Process, number, out _) || !placeholder.TryInstall(call.Id, number))
-            {
-                return false;
-            }
-        }
-
-        _closes[call.Process] = (process, number);
-        return listener.Finish(call.Id, 0);
+        using IDisposable? raised = limits.Allow(process, number);
+        return ProcessFolder.TryExamine(call.Process, number, out _) && placeholder.TryInstall(call.Id, number);
     }
 
     private IEnumerable<int> List(int thread) => Numbers.Where(number => placeholder.IsAt(thread, number));

@@ -30,7 +30,8 @@ internal sealed unsafe class HeldCalls(
     private readonly byte[] _path = new byte[CallerPath.LengthMax + 16];
     private readonly BitArray _issued = new(WatchedDescriptors.End);
     private readonly FileIdentity _mounts = ProcessFolder.ReadMountNamespace(Environment.ProcessId);
-    private readonly DescriptorPool _pool = new(listener, limits, placeholder);
+    private readonly DescriptorPool _pool = new(limits, placeholder);
+    private readonly RecentCloses _closes = new();
     private readonly OpenFileLimits _limits = limits;
     private readonly SpareDescriptors _spares = new(listener, stops, placeholder);
     private readonly ParkedDescriptors _parked = new(limits, placeholder);
@@ -97,8 +98,7 @@ internal sealed unsafe class HeldCalls(
             }
 
             error =
-                isWritable && _parked.Find(_caller.Process, call.Process, file, flags) is { } parked
-                    ? ReturnParked(call, parked)
+                isWritable && FindParked(call.Process, file, flags) is { } parked ? ReturnParked(call, parked)
                 : isWritable ? ReturnWatched(call, source, target, path)
                 : listener.AddDescriptor(call.Id, source, 0, call.Flags, isResponse: true);
             Linux.Call(SystemCall.Close, source);
@@ -165,7 +165,7 @@ internal sealed unsafe class HeldCalls(
             _caller.TryRead(call.Process) && _parked.TryPark(call, _caller.Process, file, isPromoted, IsCallerAlone);
         if (isParked)
         {
-            listener.Finish(call.Id, 0);
+            FinishClose(call);
         }
 
         return isParked;
@@ -187,7 +187,7 @@ internal sealed unsafe class HeldCalls(
                 && (
                     IsCallerTraced
                         ? isSidecar && _spares.TryKeep(call, _caller.Process, number)
-                        : _pool.TryKeep(call, _caller.Process, number)
+                        : _pool.TryKeep(call, _caller.Process, number) && FinishClose(call)
                 )
             )
             {
@@ -325,6 +325,12 @@ internal sealed unsafe class HeldCalls(
         }
     }
 
+    private bool FinishClose(in Notification call)
+    {
+        _closes.Add(_caller.Process, call.Process, unchecked((int)call.Argument0));
+        return listener.Finish(call.Id, 0);
+    }
+
     private int ReturnParked(in HeldCall call, int number)
     {
         if (!listener.Return(call.Id, number))
@@ -372,13 +378,12 @@ internal sealed unsafe class HeldCalls(
         {
             // A process that is alone may have inherited placeholders instead of free numbers.
             int pooled = _pool.IsUsed ? FindPooled(call.Process, isOdd) : 0;
-            if (pooled == 0 && !IsCallerAlone)
+            while (pooled == 0 && !IsCallerAlone && _parked.TryReclaim(call.Id, _caller.Process, call.Process))
             {
-                _parked.Reclaim(call.Id, _caller.Process, call.Process);
-                return FindPooled(call.Process, isOdd);
+                pooled = FindPooled(call.Process, isOdd);
             }
 
-            return pooled == 0 ? AnyFree : pooled;
+            return pooled == 0 && IsCallerAlone ? AnyFree : pooled;
         }
 
         return IsCallerAlone ? AnyFree
@@ -389,8 +394,13 @@ internal sealed unsafe class HeldCalls(
     private int? FindSpare(int thread, FileRole role) =>
         role == FileRole.Main ? null : _spares.Find(_caller.Process, thread);
 
-    private int FindPooled(int thread, bool? isOdd) =>
-        _pool.Find(injector.HasSharedTables ? null : _caller.Process, thread, isOdd);
+    private int FindPooled(int thread, bool? isOdd) => _pool.Find(thread, isOdd, ListClosing(thread));
+
+    private int? FindParked(int thread, FileIdentity file, int flags) =>
+        _parked.Find(_caller.Process, thread, file, flags, ListClosing(thread));
+
+    private HashSet<int> ListClosing(int thread) =>
+        _closes.List(injector.HasSharedTables ? null : _caller.Process, thread);
 
     private int InstallWatched(in HeldCall call, int source, int target)
     {

@@ -16,7 +16,7 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
 
     private readonly List<Parked> _parked = [];
 
-    /// <summary>Returns true if the descriptor must stay open. Otherwise closes the file's parked ones.</summary>
+    /// <summary>Returns true if the close must not reach the kernel. Otherwise closes the file's parked ones.</summary>
     /// <param name="call">The close.</param>
     /// <param name="process">The caller's process.</param>
     /// <param name="file">The main file.</param>
@@ -32,27 +32,18 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
             return false;
         }
 
-        // An empty file may be an ordinary one, so it needs another descriptor whose close will be intercepted.
         ILookup<FileIdentity, int> used = ListUsed(thread, [number, .. own.Select(static each => each.Number)]);
+        bool isUndecided = !isPromoted && Examine(thread, number).Length == 0;
         bool isParked =
             ProcessFolder.TryReadPosition(thread, number, out long position, out int flags)
             && used.Contains(file)
-            && (
-                isPromoted
-                || (
-                    Examine(thread, number).Length == 0
-                        ? used[file].Any(WatchedDescriptors.Contains)
-                        : HasHeader(thread, number)
-                )
-            )
-            // Other code than SQLite, which uses O_NOFOLLOW since 3.31, may depend on the position or on losing a lock.
-            && (position == 0 || (flags & Linux.DoNotFollow) != 0 || TrySeek(process, number, file, SeekOrigin.Current))
+            && (isPromoted || isUndecided || HasHeader(thread, number))
             && (flags & ForeignFlags) == 0
             && !ProcessFolder.HasLock(thread, number)
             && !used[file].Any(other => IsDuplicate(thread, number, other));
 
         // Another file's last descriptor may have been closed unseen, but a thread could open and lock that file now.
-        Release(
+        _ = Release(
             call.Id,
             own.Where(each =>
                 each.File == file
@@ -60,34 +51,45 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
                     : !used.Contains(each.File) && (isAlone || Examine(thread, each.Number).LinkCount == 0)
             )
         );
-        if (isParked)
+        if (!isParked)
         {
-            _parked.Add(
-                new Parked(process, number, file, flags & ComparedFlags) { Closer = thread, HasMoved = position != 0 }
-            );
+            return false;
         }
 
-        return isParked;
+        // Other code than SQLite, which uses O_NOFOLLOW since 3.31, may depend on the position after an open.
+        bool isReusable =
+            position == 0 || (flags & Linux.DoNotFollow) != 0 || TrySeek(process, number, file, SeekOrigin.Current);
+        var parked = new Parked(process, number, file, flags & ComparedFlags, HasMoved: position != 0, isReusable);
+        _parked.Add(parked);
+
+        // An empty file may be an ordinary one, so it needs another descriptor whose close will be intercepted.
+        if (!isReusable || (isUndecided && !used[file].Any(WatchedDescriptors.Contains)))
+        {
+            _ = TryReleaseUnlocked(call.Id, thread, parked);
+        }
+
+        return true;
     }
 
-    /// <summary>Frees the numbers of files whose last descriptor was closed unseen, so that an open succeeds.</summary>
-    /// <remarks>A read-only connection that opens and locks such a file during this call can lose its lock.</remarks>
-    internal void Reclaim(ulong call, int process, int thread)
+    /// <summary>Frees the numbers of one file, preferably one whose last descriptor was closed unseen.</summary>
+    internal bool TryReclaim(ulong call, int process, int thread)
     {
         Parked[] own = List(process, thread);
         ILookup<FileIdentity, int> used = ListUsed(thread, [.. own.Select(static each => each.Number)]);
-        Release(call, own.Where(each => !used.Contains(each.File) && !each.MayBeClosedAgain));
+        return own.DistinctBy(static each => each.File)
+            .OrderBy(each => used.Contains(each.File))
+            .Any(each => TryReleaseUnlocked(call, thread, each));
     }
 
     /// <summary>Returns a parked descriptor that can be the result of an open, or null.</summary>
-    internal int? Find(int process, int thread, FileIdentity file, int flags)
+    internal int? Find(int process, int thread, FileIdentity file, int flags, HashSet<int> closing)
     {
-        OnCall(thread);
         Parked? found = _parked.Find(each =>
             each.IsOf(process, file)
+            && each.IsReusable
             && each.Flags == (flags & ComparedFlags)
+            && !closing.Contains(each.Number)
             && Has(thread, each.Number, file)
-            && !each.MayBeClosedAgain
         );
         if (found is { HasMoved: true })
         {
@@ -109,26 +111,40 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
 
     private Parked[] List(int process, int thread)
     {
-        OnCall(thread);
         _parked.RemoveAll(each => !Has(each.Process == process ? thread : each.Process, each.Number, each.File));
         return [.. _parked.Where(each => each.Process == process)];
     }
 
-    private void Release(ulong call, IEnumerable<Parked> released)
+    // Closes a file's parked descriptors unless the process has a lock on the file. SQLite needs PENDING_BYTE for a
+    // connection's first lock (unixLock in os_unix.c), so a connection that starts meanwhile gets SQLITE_BUSY.
+    private bool TryReleaseUnlocked(ulong call, int thread, Parked parked)
     {
+        var pending = new FileLock
+        {
+            Kind = LockKind.Write,
+            Start = 0x40000000,
+            Length = 1,
+        };
+        int copy = ProcessFolder.Reopen(thread, parked.Number, Linux.ReadWrite);
+        bool isReleased =
+            pending.TrySet(copy)
+            && !ListUsed(thread, [])[parked.File].Any(each => ProcessFolder.HasLock(thread, each))
+            && Release(call, _parked.FindAll(each => each.IsOf(parked.Process, parked.File)));
+        Linux.Call(SystemCall.Close, copy);
+        return isReleased;
+    }
+
+    // Returns whether any descriptor was closed.
+    private bool Release(ulong call, IEnumerable<Parked> released)
+    {
+        bool isAnyClosed = false;
         foreach (Parked each in released)
         {
             using IDisposable? raised = limits.Allow(each.Process, each.Number);
-            _ = placeholder.TryInstall(call, each.Number) && _parked.Remove(each);
+            isAnyClosed |= placeholder.TryInstall(call, each.Number) && _parked.Remove(each);
         }
-    }
 
-    private void OnCall(int thread)
-    {
-        foreach (Parked each in _parked.Where(each => each.Closer == thread))
-        {
-            each.Closer = null;
-        }
+        return isAnyClosed;
     }
 
     private static ILookup<FileIdentity, int> ListUsed(int thread, int[] excluded) =>
@@ -161,15 +177,8 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
         return isRead && start.SequenceEqual(DatabaseHeader.Magic);
     }
 
-    private sealed record Parked(int Process, int Number, FileIdentity File, int Flags)
+    private sealed record Parked(int Process, int Number, FileIdentity File, int Flags, bool HasMoved, bool IsReusable)
     {
-        /// <summary>The thread that may still repeat its close, if a signal has discarded the response.</summary>
-        internal int? Closer { get; set; }
-
-        internal bool HasMoved { get; init; }
-
-        internal bool MayBeClosedAgain => Closer is { } closer && Has(closer, Number, File);
-
         internal bool IsOf(int process, FileIdentity file) => Process == process && File == file;
     }
 }

@@ -165,16 +165,7 @@ public sealed class CallerTests : IDisposable
     public void A_signal_cancels_a_waiting_hidden_removal_only_once_on_a_kernel_before_5_19()
     {
         // Like such a kernel, this filter fails seccomp(2) with EINVAL for SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV.
-        const string OldKernel = """
-            import ctypes, os, struct, sys
-            code = (0x20, 0, 0, 0, 0x15, 0, 3, 317, 0x20, 0, 0, 24, 0x45, 0, 1, 32,
-                    6, 0, 0, 0x50016, 6, 0, 0, 0x7fff0000)
-            code = ctypes.create_string_buffer(struct.pack("HBBI" * 6, *code))
-            prctl = ctypes.CDLL(None).prctl
-            assert prctl(38, 1, 0, 0, 0) == prctl(22, 2, struct.pack("HP", 6, ctypes.addressof(code)), 0, 0) == 0
-            os.execvp(sys.argv[1], sys.argv[1:])
-            """;
-        _folder.Wrapper = ["python3", "-c", OldKernel];
+        _folder.UseFilter("0x20, 0, 0, 0, 0x15, 0, 3, 317, 0x20, 0, 0, 24, 0x45, 0, 1, 32, 6, 0, 0, 0x50016");
         using NodeDouble node = StartHiddenInterpreter();
         string process = node.Ask("import signal; signal.signal(10, lambda *_: 0); print(os.getpid(), flush=True)");
         node.HoldBarriers(true);

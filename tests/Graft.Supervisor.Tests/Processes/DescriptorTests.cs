@@ -218,11 +218,46 @@ public sealed class DescriptorTests : IDisposable
     [InlineData("ordinary file", "b''")]
     [InlineData("replaced number", "b''")]
     [InlineData("long fdinfo", "b''")]
+    [InlineData("reader", "b''")]
+    [InlineData("starting reader", "b''")]
+    [InlineData("starting reader of many files", "b'SQLite format 3\\0'")]
+    [InlineData("no rewind", "b'SQLite format 3\\0'")]
     public void Parking_keeps_locks_and_is_otherwise_invisible(string scenario, string contents)
     {
         _folder.IsTracing = false;
+        if (scenario == "no rewind")
+        {
+            // Like Docker's default profile, this filter fails pidfd_getfd(2) with EPERM.
+            _folder.UseFilter("0x20, 0, 0, 0, 0x15, 0, 1, 438, 6, 0, 0, 0x50001");
+        }
+
         string steps = scenario switch
         {
+            "reader" => """
+                reader = sqlite3.connect("file:data/a?mode=ro", uri=True)
+                a = os.open("data/a", FLAGS); reader.execute("begin"); reader.execute("select * from sqlite_master")
+                def count(): return sum(is_open(each) and is_locked(each) for each in os.listdir("/proc/self/fd"))
+                assert count() == 1; os.close(a); assert count() == 1
+                """,
+            // While any connection has PENDING_BYTE, the supervisor can't keep a thread from taking a lock.
+            "starting reader" => """
+                reader, a = os.open("data/a", os.O_RDONLY), os.open("data/a", FLAGS)
+                with start_reader(): os.close(a); assert is_open(a)
+                """,
+            "starting reader of many files" => """
+                a, b = os.open("data/a", FLAGS), os.open("data/a", os.O_RDONLY)
+                os.close(a); os.close(b)
+                with start_reader():
+                    while libc.open(b"data/b", FLAGS, 0o600) >= 0: assert is_open(a)
+                assert os.open("data/b", FLAGS) == a
+                """,
+            "no rewind" => """
+                a, b = os.open("data/a", os.O_RDWR), os.open("data/a", os.O_RDWR)
+                os.read(a, 100); fcntl.lockf(b, fcntl.LOCK_SH, 510, 0x40000002); os.close(a); assert is_locked(b)
+                fcntl.lockf(b, fcntl.LOCK_UN)
+                for _ in range(400): a = os.open("data/a", os.O_RDWR); assert os.read(a, 6) == b"SQLite"; os.close(a)
+                assert sum(map(is_open, os.listdir("/proc/self/fd"))) == 1
+                """,
             "old SQLite" => """
                 a, b = os.open("data/a", os.O_RDWR), os.open("data/a", os.O_RDWR)
                 os.read(a, 100); fcntl.lockf(b, fcntl.LOCK_SH); os.close(a); assert is_locked(b)
@@ -273,6 +308,10 @@ public sealed class DescriptorTests : IDisposable
             FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW
             def is_open(number): return os.path.realpath(f"/proc/self/fd/{number}").endswith("/data/a")
             def is_locked(number): return "POSIX" in open(f"/proc/self/fdinfo/{number}").read()
+            def start_reader():
+                code = "import fcntl; fcntl.lockf(f := open('data/a'), 1, 1, 1 << 30); print(); open(0).read()"
+                child = subprocess.Popen(["python3", "-uc", code], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+                assert child.stdout.read(1); return child
             with open("data/a", "wb") as file: file.write({{contents}})
             pool = Pool(1); pool.submit(int).result()
             {{steps}}
@@ -303,7 +342,7 @@ public sealed class DescriptorTests : IDisposable
     private void AssertSucceeds(string script)
     {
         const string Prelude = """
-            import ctypes, fcntl, os, resource, signal, sqlite3, stat, threading
+            import ctypes, fcntl, os, resource, signal, sqlite3, stat, subprocess, threading
             from concurrent.futures import ThreadPoolExecutor as Pool
             libc = ctypes.CDLL(None)
             # Python removes handlers at exit, when a thread may still be receiving its last signal.

@@ -72,6 +72,22 @@ internal sealed class ProgramFolder : IDisposable
 
     internal void StartTimers() => File.Delete(Path.Join(Folder, "timers-paused"));
 
+    /// <summary>Runs the supervisor under a seccomp filter, which allows a call after its last instruction.</summary>
+    /// <param name="instructions">The four fields of each <c>struct sock_filter</c>, separated by commas.</param>
+    internal void UseFilter(string instructions)
+    {
+        string script = $"""
+            import ctypes, os, struct, sys
+            fields = ({instructions}, 6, 0, 0, 0x7fff0000)
+            count = len(fields) // 4
+            code = ctypes.create_string_buffer(struct.pack("HBBI" * count, *fields))
+            prctl = ctypes.CDLL(None).prctl
+            assert prctl(38, 1, 0, 0, 0) == prctl(22, 2, struct.pack("HP", count, ctypes.addressof(code)), 0, 0) == 0
+            os.execvp(sys.argv[1], sys.argv[1:])
+            """;
+        Wrapper = ["python3", "-c", script];
+    }
+
     internal NodeDouble Start(params string[] command) => StartWith(["app.db"], command);
 
     internal NodeDouble StartWith(string[] databases, params string[] command)
