@@ -118,6 +118,9 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
     internal TreePath? Locate(TreePath origin) =>
         _byOrigin.GetValueOrDefault((origin, true))?.Latest is { IsRenamed: true } entry ? entry.Path : null;
 
+    /// <summary>Returns whether the application has deleted a file at a current path, other than to save one.</summary>
+    internal bool WasDeletedAt(TreePath path) => FindAt(path, isDirectory: false) is { FollowsDeletion: true };
+
     internal EntryFate Find(TreePath origin, bool isDirectory)
     {
         if (!isDirectory && _lostIfExchanged.TryGetValue(origin, out EntryFate lost))
@@ -199,7 +202,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
         else if (outcome != CallOutcome.NoEffect)
         {
-            entry.Vacate();
+            entry.Vacate().FollowsDeletion = entry.Partner is null || entry.IsMissing;
             (entry.Remover, entry.IsMovedOut) = (call.Remover, call.IsMove);
 
             if (call.IsHint && entry.Partner is { } partner && partner.Latest != entry)
@@ -248,6 +251,11 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         other.OnRenamed(outcome);
         (one.Partner, other.Partner) = one.IsDirectory ? (null, null) : (other, one);
     }
+
+    private Entry? FindAt(TreePath path, bool isDirectory) =>
+        path.IsEmpty
+            ? _top
+            : FindAt(path.Parent, true)?.Children?.GetValueOrDefault((new TreePath(path.Name), isDirectory));
 
     private Entry Resolve(TreePath path, bool isDirectory)
     {
@@ -354,6 +362,9 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         internal bool IsUnlinked { get; set; }
 
+        /// <summary>Whether the application has deleted the previous entry with this name.</summary>
+        internal bool FollowsDeletion { get; set; }
+
         internal bool IsTargetUnknown { get; set; }
 
         internal void PutAt(Entry parent, TreePath name)
@@ -363,7 +374,12 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         }
 
         /// <summary>Leaves the name to a new entry.</summary>
-        internal void Vacate() => new Entry(null, isDirectory).PutAt(Parent!, Name);
+        internal Entry Vacate()
+        {
+            var next = new Entry(null, isDirectory);
+            next.PutAt(Parent!, Name);
+            return next;
+        }
 
         internal void OnRenamed(CallOutcome outcome)
         {

@@ -82,7 +82,7 @@ internal sealed class TrashLayout(ITreeReader tree, bool isUndecided)
     /// <param name="path">The entry's last path.</param>
     /// <param name="original">The entry's path in the tree.</param>
     /// <param name="isDirectory">Whether the entry is a directory.</param>
-    /// <param name="isTaken">Whether another file has the path in its root, and would prevent a restoration.</param>
+    /// <param name="isTaken">Whether the path in its root belongs to another file, even a deleted one.</param>
     /// <returns>The given path or a spare one, or null if that is too long.</returns>
     internal TreePath? Reserve(TreePath path, TreePath original, bool isDirectory, bool isTaken)
     {

@@ -179,7 +179,8 @@ internal sealed class TrashPlan
         foreach ((TreePath Path, TreeEntry Entry) child in ListRemaining(path))
         {
             Collect(child.Path, child.Entry, remover, kept, ambiguous);
-            count += CountInPlace(kept, child.Path);
+            bool isReused = IsNameReused(last.Child(child.Path.Name.Span), child.Entry.Kind == TreeEntryKind.Directory);
+            count += isReused ? null : CountInPlace(kept, child.Path);
             ambiguousCount += CountInPlace(ambiguous, child.Path);
         }
 
@@ -271,6 +272,9 @@ internal sealed class TrashPlan
             : FindOrigin(last) is { } origin
                 && _tree.TryFind(origin, out TreeEntry entry)
                 && (entry.Kind == TreeEntryKind.Directory) == isDirectory;
+
+    // A file that returns at such a path would seem to undo the application's deletion.
+    private bool IsNameReused(TreePath last, bool isDirectory) => !isDirectory && History.WasDeletedAt(last);
 
     // Returns the path in the present tree of the entry that the draft has or inherits at a path.
     private TreePath? FindOrigin(TreePath path) =>
@@ -371,6 +375,7 @@ internal sealed class TrashPlan
 
     private void PlanMove(TreePath path, TreePath last, bool isDirectory)
     {
+        bool isTaken = HasSuccessor(last, isDirectory) || IsNameReused(last, isDirectory);
         if (isDirectory && Layout.IsDirectory(last) == true)
         {
             foreach ((TreePath child, TreeEntry entry) in ListRemaining(path))
@@ -378,7 +383,7 @@ internal sealed class TrashPlan
                 PlanMove(child, last.Child(child.Name.Span), entry.Kind == TreeEntryKind.Directory);
             }
         }
-        else if (Layout.Reserve(last, path, isDirectory, isTaken: HasSuccessor(last, isDirectory)) is { } place)
+        else if (Layout.Reserve(last, path, isDirectory, isTaken) is { } place)
         {
             Moves.Add(new(path, batch => batch.TryAddMove(path, Trash.PathOf(place))));
             _handled.Add(path);

@@ -62,7 +62,7 @@ public sealed partial class DirectorySyncTests
 
     [Theory]
     [InlineData(false, "r/a=2 r/a.restored=1")]
-    [InlineData(true, "r/a=1")]
+    [InlineData(true, "r/a.restored=1")]
     public async Task A_file_returns_although_its_rename_had_no_event_and_its_name_is_reused(
         bool isDeleted,
         string expected

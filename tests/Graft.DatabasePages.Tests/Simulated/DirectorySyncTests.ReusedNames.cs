@@ -12,6 +12,21 @@ public sealed partial class DirectorySyncTests
 
     public static TheoryData<int> CallSeeds => [.. Enumerable.Range(0, TestTier.Size(8, 2000, 30_000))];
 
+    [Fact]
+    public async Task A_lost_directory_returns_without_a_name_that_the_application_has_deleted()
+    {
+        ModelInode directory = AddDirectory("d");
+        ModelInode file = Write(directory, [1], "a");
+        await CommitAsync();
+
+        RenameAsApplication(file, "b", _files.Root);
+        Delete(Write(directory, [2], "a"));
+        Array.ForEach([file, directory], _files.Delete);
+        await CommitAsync();
+
+        Assert.Equal("r/d/a.restored=1", await UndoWipeAsync());
+    }
+
     [Theory]
     [MemberData(nameof(NameReuses))]
     public async Task A_renamed_file_returns_although_its_earlier_name_was_reused(
@@ -40,7 +55,7 @@ public sealed partial class DirectorySyncTests
 
         byte[] expected = reuse is "created" or "renamed" ? [1, 2, 3] : [1, 2];
         Assert.Equal(expected, await RestoreContentsAsync());
-        Assert.Equal([1], _log.Read(reuse is "created" or "renamed onto" ? "r/a.restored" : "r/a")!);
+        Assert.Equal([1], _log.Read(reuse is "created" or "renamed onto" or "deleted" ? "r/a.restored" : "r/a")!);
     }
 
     [Theory]
@@ -304,6 +319,9 @@ public sealed partial class DirectorySyncTests
         await PublishAsync();
 
         string? violation = model.Check(ListFailoverContents(), isWipe: false);
+        violation ??= model.CheckPaths(
+            Trash.ListRestorable(_log.Machine.Tree).SelectMany(each => ListFiles(each.Stored, each.Path))
+        );
         await _sync.Trash.IncludeAmbiguousAsync();
         violation ??= model.Check(await RestoreContentsAsync(), isWipe: true);
         Assert.True(violation is null, $"{violation} after {string.Join("; ", steps)}");
@@ -406,6 +424,14 @@ public sealed partial class DirectorySyncTests
                 .SelectMany(ReadAll)
                 .Order(),
         ];
+
+    // Returns the paths that the files at and below a stored entry get if the entry moves to a path.
+    private IEnumerable<string> ListFiles(TreePath stored, TreePath path) =>
+        _log.Read(stored.ToString()) is [_, ..]
+            ? [path.ToString()]
+            : _log
+                .Machine.Tree.List(stored)
+                .SelectMany(each => ListFiles(stored.Child(each.Name), path.Child(each.Name)));
 
     private IEnumerable<byte> ReadAll(TreePath path) =>
         _log

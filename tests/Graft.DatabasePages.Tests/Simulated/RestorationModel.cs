@@ -5,8 +5,8 @@ namespace Graft.DatabasePages.Tests.Simulated;
 /// <summary>Predicts the files after a failover or a wipe. Each file must contain one identifying byte.</summary>
 /// <remarks>
 /// A published file that an outside process deletes must return after a wipe, unless its last path gets another file.
-/// A file that the application deletes must not return after a failover. Unless the hints and events are ambiguous,
-/// both rules apply to both kinds of restoration.
+/// A file that the application deletes must not return after a failover, and no other file may take its path. Unless
+/// the hints and events are ambiguous, both rules apply to both kinds of restoration.
 /// </remarks>
 /// <param name="files">The file system.</param>
 internal sealed class RestorationModel(ModelFileSystem files)
@@ -16,12 +16,20 @@ internal sealed class RestorationModel(ModelFileSystem files)
     // The unpublished exchanges and reversed renames without hints: their files, and the temporary path.
     private readonly List<(TrackedFile[] Files, string Path)> _reversals = [];
 
+    // The paths whose last file the application has deleted, unless a directory above them has moved or gone since.
+    private readonly HashSet<string> _deletedPaths = [];
+
+    // The targets of directory renames, where the files of a lost directory join those of another one.
+    private readonly HashSet<string> _mergedPaths = [];
+
     /// <summary>Precedes the application's deletion, or any process's rename.</summary>
     internal void OnCall(ModelInode inode, string? target, Remover caller)
     {
         string source = inode.Path;
         if (inode.Kind == LocalKind.Directory)
         {
+            _deletedPaths.RemoveWhere(IsInside);
+            _mergedPaths.UnionWith(target is null ? [] : [target]);
             foreach (TrackedFile each in _files.Values)
             {
                 if (target is not null)
@@ -47,6 +55,7 @@ internal sealed class RestorationModel(ModelFileSystem files)
         TrackedFile file = _files[inode.Data[0]];
         if (target is null)
         {
+            _deletedPaths.UnionWith(file.Partner is null ? [source] : []);
             file.IsDeleted = true;
             file.IsAmbiguous |= caller == Remover.Hidden;
 
@@ -108,6 +117,7 @@ internal sealed class RestorationModel(ModelFileSystem files)
         foreach (ModelInode inode in ListFiles())
         {
             _files.TryAdd(inode.Data[0], new TrackedFile { Path = inode.Path });
+            _deletedPaths.Remove(inode.Path);
             foreach (TrackedFile each in _files.Values.Where(static each => each.IsLost))
             {
                 // Only an ambiguous file doesn't follow the renames of its directory.
@@ -173,6 +183,15 @@ internal sealed class RestorationModel(ModelFileSystem files)
             : $"A {(isWipe ? "wipe" : "failover")} lost [{string.Join(' ', lost)}] and revived "
                 + $"[{string.Join(' ', revived)}], leaving [{string.Join(' ', found)}]";
     }
+
+    /// <summary>Returns null unless a failover restores a file at a path that the application has deleted.</summary>
+    internal string? CheckPaths(IEnumerable<string> restored) =>
+        restored
+            .Where(path => !_mergedPaths.Any(each => path.StartsWith($"{each}/", StringComparison.Ordinal)))
+            .FirstOrDefault(_deletedPaths.Contains)
+            is { } revived
+            ? $"A failover revived {revived}"
+            : null;
 
     // Nothing shows whether these files were exchanged, so only a wipe must restore them.
     private static void GiveUp(IEnumerable<TrackedFile> swapped)
