@@ -378,7 +378,13 @@ internal sealed unsafe class HeldCalls(
         {
             // A process that is alone may have inherited placeholders instead of free numbers.
             int pooled = _pool.IsUsed ? FindPooled(call.Process, isOdd) : 0;
-            while (pooled == 0 && !IsCallerAlone && _parked.TryReclaim(call.Id, _caller.Process, call.Process))
+            while (
+                pooled == 0
+                && !IsCallerAlone
+                && (
+                    _parked.TryReclaim(call.Id, _caller.Process, call.Process) || _closes.TryForgetIdle(_caller.Process)
+                )
+            )
             {
                 pooled = FindPooled(call.Process, isOdd);
             }

@@ -58,14 +58,16 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
 
         // Other code than SQLite, which uses O_NOFOLLOW since 3.31, may depend on the position after an open.
         bool isReusable =
-            position == 0 || (flags & Linux.DoNotFollow) != 0 || TrySeek(process, number, file, SeekOrigin.Current);
+            position == 0
+            || (!isUndecided && (flags & Linux.DoNotFollow) != 0)
+            || TrySeek(process, number, file, SeekOrigin.Current);
         var parked = new Parked(process, number, file, flags & ComparedFlags, HasMoved: position != 0, isReusable);
         _parked.Add(parked);
 
         // An empty file may be an ordinary one, so it needs another descriptor whose close will be intercepted.
         if (!isReusable || (isUndecided && !used[file].Any(WatchedDescriptors.Contains)))
         {
-            _ = TryReleaseUnlocked(call.Id, thread, parked);
+            _ = TryReleaseUnlocked(call.Id, thread, parked, used[file]);
         }
 
         return true;
@@ -78,7 +80,7 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
         ILookup<FileIdentity, int> used = ListUsed(thread, [.. own.Select(static each => each.Number)]);
         return own.DistinctBy(static each => each.File)
             .OrderBy(each => used.Contains(each.File))
-            .Any(each => TryReleaseUnlocked(call, thread, each));
+            .Any(each => TryReleaseUnlocked(call, thread, each, used[each.File]));
     }
 
     /// <summary>Returns a parked descriptor that can be the result of an open, or null.</summary>
@@ -115,23 +117,24 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
         return [.. _parked.Where(each => each.Process == process)];
     }
 
-    // Closes a file's parked descriptors unless the process has a lock on the file. SQLite needs PENDING_BYTE for a
-    // connection's first lock (unixLock in os_unix.c), so a connection that starts meanwhile gets SQLITE_BUSY.
-    private bool TryReleaseUnlocked(ulong call, int thread, Parked parked)
+    // Closes a file's parked descriptors unless the process has a lock on the file.
+    private bool TryReleaseUnlocked(ulong call, int thread, Parked parked, IEnumerable<int> used)
     {
-        var pending = new FileLock
+        // A fence would make a running transaction's commit fail.
+        if (used.Any(each => ProcessFolder.HasLock(thread, each)))
         {
-            Kind = LockKind.Write,
-            Start = 0x40000000,
-            Length = 1,
-        };
+            return false;
+        }
+
+        // The file may have become read-only since the application opened it.
         int copy = ProcessFolder.Reopen(thread, parked.Number, Linux.ReadWrite);
-        bool isReleased =
-            pending.TrySet(copy)
-            && !ListUsed(thread, [])[parked.File].Any(each => ProcessFolder.HasLock(thread, each))
+        using var fence = new LockFence(copy >= 0 ? copy : Linux.Duplicate(parked.Process, parked.Number, parked.File));
+        return fence.IsSet
+            && !(
+                fence.HasReaders
+                && ListUsed(thread, [parked.Number])[parked.File].Any(each => ProcessFolder.HasLock(thread, each))
+            )
             && Release(call, _parked.FindAll(each => each.IsOf(parked.Process, parked.File)));
-        Linux.Call(SystemCall.Close, copy);
-        return isReleased;
     }
 
     // Returns whether any descriptor was closed.

@@ -11,6 +11,14 @@ internal sealed class RecentCloses
 
     internal void Add(int process, int thread, int number) => _closes[thread] = (process, number);
 
+    /// <summary>Forgets the close of a thread that is blocked in another call, if there is one.</summary>
+    /// <remarks>This is a last resort, because such a call may belong to a signal handler.</remarks>
+    internal bool TryForgetIdle(int process) =>
+        _closes
+            .Where(each => each.Value.Process == process && !ProcessFolder.MayBeInCall(each.Key, (int)SystemCall.Close))
+            .Take(1)
+            .Any(each => _closes.Remove(each.Key));
+
     /// <summary>Returns the numbers that an open must not return.</summary>
     /// <param name="process">The thread's process, or null if other processes may share its table.</param>
     /// <param name="thread">The thread that is suspended in the open.</param>

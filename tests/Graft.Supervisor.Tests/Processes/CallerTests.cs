@@ -6,7 +6,6 @@ namespace Graft.Supervisor.Tests;
 [Trait("Tier", "All")]
 public sealed class CallerTests : IDisposable
 {
-    private const string Other = "nobody";
     private const string OnlyRoot = "Only root can run as another user.";
 
     private readonly ProgramFolder _folder = new() { StartsInWalMode = false };
@@ -38,7 +37,7 @@ public sealed class CallerTests : IDisposable
     [Fact]
     public void A_database_cannot_be_written_if_no_watched_descriptor_is_possible()
     {
-        RunUnprivileged();
+        _folder.RunUnprivileged();
         using NodeDouble node = _folder.Start("sh", "-c", "ulimit -n 100; exec python3 -c \"$0\"", ProgramFolder.Shell);
 
         // If SQLite can't open a file for writing, it opens the file read-only.
@@ -52,7 +51,7 @@ public sealed class CallerTests : IDisposable
     [Fact]
     public void A_process_that_disables_core_dumps_can_write_files_and_databases()
     {
-        RunUnprivileged();
+        _folder.RunUnprivileged();
         using NodeDouble node = _folder.Start(
             "python3",
             "-c",
@@ -73,7 +72,7 @@ public sealed class CallerTests : IDisposable
     [Fact]
     public void The_syncs_of_a_process_that_cannot_be_inspected_wait_for_replication()
     {
-        RunUnprivileged();
+        _folder.RunUnprivileged();
         _folder.Type("sh", "-c", "cp \"$(realpath /usr/bin/python3)\" hidden && chmod 111 hidden && mkdir -m 777 data");
         _folder.Options = ["--files", $"data={_folder.Folder}/data", "--track-writes"];
         using NodeDouble node = _folder.StartWith(
@@ -188,7 +187,7 @@ public sealed class CallerTests : IDisposable
     public void A_process_that_cannot_be_inspected_can_write_files_but_not_databases()
     {
         // Executing a file that the user can't read makes a process undumpable.
-        RunUnprivileged();
+        _folder.RunUnprivileged();
         _folder.Type("sh", "-c", "cp \"$(realpath /usr/bin/python3)\" hidden && chmod 111 hidden");
         using NodeDouble node = _folder.Start(
             "./hidden",
@@ -237,7 +236,7 @@ public sealed class CallerTests : IDisposable
 
     private NodeDouble StartHiddenInterpreter()
     {
-        RunUnprivileged();
+        _folder.RunUnprivileged();
         _folder.Type("sh", "-c", "cp \"$(realpath /usr/bin/python3)\" hidden && chmod 111 hidden && mkdir -m 777 data");
         _folder.Options = ["--files", $"data={_folder.Folder}/data", "--track-writes"];
         return _folder.StartWith(
@@ -250,15 +249,6 @@ public sealed class CallerTests : IDisposable
             for line in sys.stdin: exec(line)
             """
         );
-    }
-
-    private void RunUnprivileged()
-    {
-        if (Environment.IsPrivilegedProcess)
-        {
-            _folder.Type("chown", Other, ".");
-            _folder.User = Other;
-        }
     }
 
     private void AssertCommitsAreHeld(NodeDouble node)

@@ -222,17 +222,52 @@ public sealed class DescriptorTests : IDisposable
     [InlineData("starting reader", "b''")]
     [InlineData("starting reader of many files", "b'SQLite format 3\\0'")]
     [InlineData("no rewind", "b'SQLite format 3\\0'")]
+    [InlineData("no rewind of an ordinary file", "b''")]
+    [InlineData("exclusive lock", "b''")]
+    [InlineData("outside reader", "b''")]
+    [InlineData("read-only file", "b'SQLite format 3\\0'")]
+    [InlineData("idle threads", "b''")]
     public void Parking_keeps_locks_and_is_otherwise_invisible(string scenario, string contents)
     {
         _folder.IsTracing = false;
-        if (scenario == "no rewind")
+        if (scenario.StartsWith("no rewind", StringComparison.Ordinal))
         {
             // Like Docker's default profile, this filter fails pidfd_getfd(2) with EPERM.
             _folder.UseFilter("0x20, 0, 0, 0, 0x15, 0, 1, 438, 6, 0, 0, 0x50001");
         }
 
+        _folder.RunUnprivileged();
         string steps = scenario switch
         {
+            "no rewind of an ordinary file" => """
+                a, b = os.open("data/a", FLAGS), os.open("data/a", FLAGS)
+                os.write(a, b"text"); os.ftruncate(a, 0); os.close(a)
+                assert os.lseek(os.open("data/a", FLAGS), 0, 1) == 0
+                """,
+            // The unix-excl VFS takes this lock without PENDING_BYTE.
+            "exclusive lock" => """
+                reader, a = os.open("data/a", os.O_RDONLY), os.open("data/a", FLAGS)
+                with hold("LOCK_EX, 510, 0x40000002"): os.close(a); assert is_open(a)
+                """,
+            "outside reader" => """
+                reader, a = os.open("data/a", os.O_RDONLY), os.open("data/a", FLAGS)
+                with hold("LOCK_SH, 510, 0x40000002"): os.close(a); assert not is_open(a)
+                """,
+            "read-only file" => """
+                a, b = os.open("data/a", FLAGS), os.open("data/a", os.O_RDONLY)
+                os.close(a); os.close(b); os.chmod("data/a", 0o444)
+                while libc.open(b"data/b", FLAGS, 0o600) >= 0: pass
+                assert not is_open(a)
+                """,
+            "idle threads" => """
+                files, pipe = [], os.pipe()
+                while (file := libc.open(b"data/a", FLAGS)) >= 0: files.append(file)
+                def close(file): fcntl.flock(file, fcntl.LOCK_EX); os.close(file); os.read(pipe[0], 1)
+                def is_idle(thread): return open(f"/proc/self/task/{thread.native_id}/syscall").read()[:2] == "0 "
+                thread = threading.Thread(target=close, args=[files[0]], daemon=True); thread.start()
+                while not is_idle(thread): os.sched_yield()
+                assert os.open("data/a", FLAGS) == files[0]
+                """,
             "reader" => """
                 reader = sqlite3.connect("file:data/a?mode=ro", uri=True)
                 a = os.open("data/a", FLAGS); reader.execute("begin"); reader.execute("select * from sqlite_master")
@@ -242,12 +277,12 @@ public sealed class DescriptorTests : IDisposable
             // While any connection has PENDING_BYTE, the supervisor can't keep a thread from taking a lock.
             "starting reader" => """
                 reader, a = os.open("data/a", os.O_RDONLY), os.open("data/a", FLAGS)
-                with start_reader(): os.close(a); assert is_open(a)
+                with hold("LOCK_SH, 1, 0x40000000"): os.close(a); assert is_open(a)
                 """,
             "starting reader of many files" => """
                 a, b = os.open("data/a", FLAGS), os.open("data/a", os.O_RDONLY)
                 os.close(a); os.close(b)
-                with start_reader():
+                with hold("LOCK_SH, 1, 0x40000000"):
                     while libc.open(b"data/b", FLAGS, 0o600) >= 0: assert is_open(a)
                 assert os.open("data/b", FLAGS) == a
                 """,
@@ -308,8 +343,8 @@ public sealed class DescriptorTests : IDisposable
             FLAGS = os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW
             def is_open(number): return os.path.realpath(f"/proc/self/fd/{number}").endswith("/data/a")
             def is_locked(number): return "POSIX" in open(f"/proc/self/fdinfo/{number}").read()
-            def start_reader():
-                code = "import fcntl; fcntl.lockf(f := open('data/a'), 1, 1, 1 << 30); print(); open(0).read()"
+            def hold(lock):
+                code = f"from fcntl import *; lockf(f := open('data/a', 'r+'), {lock}); print(); open(0).read()"
                 child = subprocess.Popen(["python3", "-uc", code], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
                 assert child.stdout.read(1); return child
             with open("data/a", "wb") as file: file.write({{contents}})

@@ -72,6 +72,15 @@ internal sealed class ProgramFolder : IDisposable
 
     internal void StartTimers() => File.Delete(Path.Join(Folder, "timers-paused"));
 
+    internal void RunUnprivileged()
+    {
+        if (Environment.IsPrivilegedProcess)
+        {
+            User = "nobody";
+            Type("chown", "-R", User, ".");
+        }
+    }
+
     /// <summary>Runs the supervisor under a seccomp filter, which allows a call after its last instruction.</summary>
     /// <param name="instructions">The four fields of each <c>struct sock_filter</c>, separated by commas.</param>
     internal void UseFilter(string instructions)
