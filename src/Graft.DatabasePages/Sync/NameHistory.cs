@@ -362,7 +362,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
 
         internal bool IsUnlinked { get; set; }
 
-        /// <summary>Whether the application has deleted the previous entry with this name.</summary>
+        /// <summary>Whether the application has deleted the previous entry with the current name.</summary>
         internal bool FollowsDeletion { get; set; }
 
         internal bool IsTargetUnknown { get; set; }
@@ -384,6 +384,7 @@ internal sealed class NameHistory(Func<TreePath, bool>? isStored = null)
         internal void OnRenamed(CallOutcome outcome)
         {
             (IsRenamed, IsRenamedOnlyFromOutside, IsMissing, Remover, Partner) = (true, false, false, null, null);
+            FollowsDeletion = false;
             IsConfirmed |= outcome == CallOutcome.Succeeded;
         }
     }

@@ -284,7 +284,7 @@ internal sealed class TrashPlan
 
     private bool TryDelay(Kept kept)
     {
-        if (kept.Last != _draft.Locate(kept.Path))
+        if (kept.Last != _draft.Locate(kept.Path) || IsNameReused(kept.Last, kept.IsDirectory))
         {
             return false;
         }

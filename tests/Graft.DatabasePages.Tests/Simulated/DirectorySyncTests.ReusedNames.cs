@@ -12,9 +12,29 @@ public sealed partial class DirectorySyncTests
 
     public static TheoryData<int> CallSeeds => [.. Enumerable.Range(0, TestTier.Size(8, 2000, 30_000))];
 
-    [Fact]
-    public async Task A_lost_directory_returns_without_a_name_that_the_application_has_deleted()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_saved_file_keeps_its_name_although_an_earlier_temporary_file_was_deleted(bool isExchange)
     {
+        ModelInode old = Write(_files.Root, [1], "a");
+        await CommitAsync();
+
+        Delete(Write(_files.Root, [2], "t"));
+        ModelInode next = Write(_files.Root, [3], "t");
+        (isExchange ? () => SaveByExchange(next, old) : (Action)(() => RenameAsApplication(next, "a")))();
+        _files.Delete(next);
+        await CommitAsync();
+
+        Assert.Equal("r/a=1", await UndoWipeAsync());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_lost_directory_returns_without_a_name_that_the_application_has_deleted(bool hasOldMembers)
+    {
+        _hasOldMembers = hasOldMembers;
         ModelInode directory = AddDirectory("d");
         ModelInode file = Write(directory, [1], "a");
         await CommitAsync();
