@@ -289,7 +289,8 @@ public sealed class DescriptorTests : IDisposable
             "no rewind" => """
                 a, b = os.open("data/a", os.O_RDWR), os.open("data/a", os.O_RDWR)
                 os.read(a, 100); fcntl.lockf(b, fcntl.LOCK_SH, 510, 0x40000002); os.close(a); assert is_locked(b)
-                fcntl.lockf(b, fcntl.LOCK_UN)
+                while (a := libc.open(b"data/a", os.O_RDWR)) >= 0: assert os.read(a, 6) == b"SQLite"; os.close(a)
+                assert is_locked(b); fcntl.lockf(b, fcntl.LOCK_UN)
                 for _ in range(400): a = os.open("data/a", os.O_RDWR); assert os.read(a, 6) == b"SQLite"; os.close(a)
                 assert sum(map(is_open, os.listdir("/proc/self/fd"))) == 1
                 """,
