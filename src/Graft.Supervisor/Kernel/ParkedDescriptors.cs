@@ -56,11 +56,8 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
             return false;
         }
 
-        // Other code than SQLite, which uses O_NOFOLLOW since 3.31, may depend on the position after an open.
-        bool isReusable =
-            position == 0
-            || (!isUndecided && (flags & Linux.DoNotFollow) != 0)
-            || TrySeek(process, number, file, SeekOrigin.Current);
+        // Other code than SQLite may depend on the position after an open.
+        bool isReusable = position == 0 || TrySeek(process, number, file, SeekOrigin.Current);
         var parked = new Parked(process, number, file, flags & ComparedFlags, HasMoved: position != 0, isReusable);
         _parked.Add(parked);
 
@@ -93,12 +90,9 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
             && !closing.Contains(each.Number)
             && Has(thread, each.Number, file)
         );
-        if (found is { HasMoved: true })
-        {
-            _ = TrySeek(process, found.Number, file, SeekOrigin.Begin);
-        }
-
-        return found?.Number;
+        return found is { HasMoved: true } && !TrySeek(process, found.Number, file, SeekOrigin.Begin)
+            ? null
+            : found?.Number;
     }
 
     /// <summary>Counts the parked descriptors through which a file could be written.</summary>

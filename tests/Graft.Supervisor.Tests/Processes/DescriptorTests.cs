@@ -222,6 +222,7 @@ public sealed class DescriptorTests : IDisposable
     [InlineData("starting reader", "b''")]
     [InlineData("starting reader of many files", "b'SQLite format 3\\0'")]
     [InlineData("no rewind", "b'SQLite format 3\\0'")]
+    [InlineData("no rewind with O_NOFOLLOW", "b'SQLite format 3\\0'")]
     [InlineData("no rewind of an ordinary file", "b''")]
     [InlineData("exclusive lock", "b''")]
     [InlineData("outside reader", "b''")]
@@ -298,7 +299,7 @@ public sealed class DescriptorTests : IDisposable
                 a, b = os.open("data/a", os.O_RDWR), os.open("data/a", os.O_RDWR)
                 os.read(a, 100); fcntl.lockf(b, fcntl.LOCK_SH); os.close(a); assert is_locked(b)
                 """,
-            "position" => """
+            "position" or "no rewind with O_NOFOLLOW" => """
                 a, b = os.open("data/a", FLAGS), os.open("data/a", FLAGS)
                 os.read(a, 6); os.close(a); assert os.read(os.open("data/a", FLAGS), 6) == b"SQLite"
                 """,
