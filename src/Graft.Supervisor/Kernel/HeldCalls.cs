@@ -22,8 +22,9 @@ internal sealed unsafe class HeldCalls(
     private const int AccessMode = 3;
     private const int AnyFree = -1;
     private const string UntracedRemedy =
-        " Without tracing, a process with several threads can have about 380 database files open. Allow ptrace for "
-        + "graft run. If you can't, and the process has fewer, set GRAFT_RUN_TRACE=off.";
+        " Without tracing, a process with several threads can have about 380 database files open. That includes "
+        + "closed files that Graft keeps open to preserve SQLite's locks. Run with tracing to remove this limit. "
+        + "If ptrace is forbidden and the process has fewer files, set GRAFT_RUN_TRACE=off.";
 
     private readonly CallerStatus _own = CallerStatus.OfSupervisor();
     private readonly CallerStatus _caller = new();

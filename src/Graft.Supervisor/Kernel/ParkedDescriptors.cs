@@ -56,9 +56,9 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
             return false;
         }
 
-        // Other code than SQLite may depend on the position after an open.
+        // Code other than SQLite may depend on the position after an open.
         bool isReusable = position == 0 || TrySeek(process, number, file, SeekOrigin.Current);
-        var parked = new Parked(process, number, file, flags & ComparedFlags, HasMoved: position != 0, isReusable);
+        var parked = new Parked(process, number, file, flags & ComparedFlags, HasMoved: position != 0);
         _parked.Add(parked);
 
         // An empty file may be an ordinary one, so it needs another descriptor whose close will be intercepted.
@@ -81,19 +81,16 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
     }
 
     /// <summary>Returns a parked descriptor that can be the result of an open, or null.</summary>
-    internal int? Find(int process, int thread, FileIdentity file, int flags, HashSet<int> closing)
-    {
-        Parked? found = _parked.Find(each =>
-            each.IsOf(process, file)
-            && each.IsReusable
-            && each.Flags == (flags & ComparedFlags)
-            && !closing.Contains(each.Number)
-            && Has(thread, each.Number, file)
-        );
-        return found is { HasMoved: true } && !TrySeek(process, found.Number, file, SeekOrigin.Begin)
-            ? null
-            : found?.Number;
-    }
+    internal int? Find(int process, int thread, FileIdentity file, int flags, HashSet<int> closing) =>
+        _parked
+            .Find(each =>
+                each.IsOf(process, file)
+                && each.Flags == (flags & ComparedFlags)
+                && !closing.Contains(each.Number)
+                && Has(thread, each.Number, file)
+                && (!each.HasMoved || TrySeek(process, each.Number, file, SeekOrigin.Begin))
+            )
+            ?.Number;
 
     /// <summary>Counts the parked descriptors through which a file could be written.</summary>
     internal int CountWritable(FileIdentity file) =>
@@ -174,7 +171,7 @@ internal sealed class ParkedDescriptors(OpenFileLimits limits, Placeholder place
         return isRead && start.SequenceEqual(DatabaseHeader.Magic);
     }
 
-    private sealed record Parked(int Process, int Number, FileIdentity File, int Flags, bool HasMoved, bool IsReusable)
+    private sealed record Parked(int Process, int Number, FileIdentity File, int Flags, bool HasMoved)
     {
         internal bool IsOf(int process, FileIdentity file) => Process == process && File == file;
     }
