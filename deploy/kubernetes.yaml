@@ -1,6 +1,6 @@
 # A three-node cluster with one volume per node. First create the cluster secret:
 #   kubectl create secret generic graft --from-literal=secret="$(openssl rand -hex 32)"
-# Then replace graft:0.6.0 with your image (./package image builds one).
+# Then replace graft:0.7.0 with your image (./package image builds one).
 # To enable TLS, which you need on a shared network, uncomment the lines marked #tls:
 #   sed 's/#tls //' deploy/kubernetes.yaml | kubectl apply -f -
 # After 'kubectl apply', the nodes wait for a cluster. Bootstrap the cluster once:
@@ -78,7 +78,7 @@ spec:
                   matchLabels: { app: graft }
       containers:
         - name: graft
-          image: graft:0.6.0
+          image: graft:0.7.0
           # The command is the same for every pod and every start. A node without data joins the cluster, or waits until
           # one exists. The node never bootstraps a cluster, because the other nodes may only be unreachable. A node
           # with data stays in its cluster regardless of these flags.

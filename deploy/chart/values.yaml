@@ -1,5 +1,5 @@
 # There is no published image. Build one with ./package image.
-image: graft:0.6.0
+image: graft:0.7.0
 
 # The Secret whose key 'secret' contains the cluster secret. Create it before you install the chart:
 #   kubectl create secret generic graft --from-literal=secret="$(openssl rand -hex 32)"

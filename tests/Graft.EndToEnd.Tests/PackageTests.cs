@@ -64,7 +64,7 @@ public sealed class PackageTests : IDisposable
         Use("deb");
         Type("dpkg-deb -x \"$deb\" . && dpkg-deb -e \"$deb\" control");
         Type("dpkg-deb --field \"$deb\" Package Architecture", "Package: graft\nArchitecture: amd64\n");
-        Type("usr/bin/graft --version", "graft version 0.6.0 (commit 0123456789ab)\n");
+        Type("usr/bin/graft --version", "graft version 0.7.0 (commit 0123456789ab)\n");
         Type("test -s lib/systemd/system/graft.service -a -s usr/lib/graft/bin/libe_sqlite3.so");
         Type(
             "glibc=$(cat usr/lib/graft/bin/* | grep -aoP 'GLIBC_\\K2\\.\\d+' | sort -V | tail -n 1) && "
@@ -228,7 +228,7 @@ public sealed class PackageTests : IDisposable
     {
         Use("tool");
         Type("dotnet tool install Graft.Cli --tool-path tools --source \"$(dirname \"$tool\")\"");
-        Type("tools/graft --version", "graft version 0.6.0 (commit 0123456789ab)\n");
+        Type("tools/graft --version", "graft version 0.7.0 (commit 0123456789ab)\n");
         Type("PATH=$PWD/tools:$PATH; terminal graft start 127.0.0.1:8080 -c 127.0.0.1:8080");
         Type("graft query 'SELECT 7 AS x' -q", "X\n7\n");
         await _session.AssertAsync(_bound.Token);

@@ -16,7 +16,7 @@ namespace Graft.EndToEnd.Tests;
 public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const string SqliteTests = "Graft.Sqlite.Tests";
-    private const int NewestRules = 7;
+    private const int NewestRules = 8;
 
     private readonly GraftNodes _nodes = new();
     private readonly HttpClient _http = new() { Timeout = HangLimit.Duration };

@@ -182,6 +182,7 @@ public sealed class RulesTests
     [InlineData(4, "87f6dd94d2ae49a979ac44b739340d5b")]
     [InlineData(5, "ecbd51c9f1c9b83bd93fab932d52a752")]
     [InlineData(6, "353b04d52ba53485170ce32e13e5da70")]
+    [InlineData(7, "8129e23fbb7096bbf173ffbc28da5be8")]
     public void NodesKnowTheRulesOfAReleaseByTheSameFingerprint(int number, string fingerprint)
     {
         SqliteLibrary library = SqliteLibrary.Load(null);

@@ -24,6 +24,7 @@ public sealed class SqlErrorsTests
     [InlineData(4, "e29700b13347275d")]
     [InlineData(5, "238d951a6efe88d6")]
     [InlineData(6, "238d951a6efe88d6")]
+    [InlineData(7, "238d951a6efe88d6")]
     public void The_messages_of_a_released_rule_set_never_change(int set, string hash)
     {
         SqlErrors errors = SqlErrors.For(RuleSets.All[set - 1]);
@@ -97,6 +98,20 @@ public sealed class SqlErrorsTests
         ];
 
         Assert.Equal("fdb835c654489c4f", HashOf(texts));
+    }
+
+    [Fact]
+    public void The_messages_that_rule_set_7_added_never_change()
+    {
+        string[] texts =
+        [
+            SqlErrors.TimeConflict(1, 2),
+            DefaultMaxSize.Unsupported,
+            DatabaseErrors.NoDefaultMaxSize,
+            DatabaseErrors.NoBackupPermission,
+        ];
+
+        Assert.Equal("fe47958e6ea92f3c", HashOf(texts));
     }
 
     [Theory]

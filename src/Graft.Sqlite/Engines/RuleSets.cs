@@ -196,11 +196,34 @@ internal static class RuleSets
             + "UpdatesStatistics = True, HasNamedDatabases = True, Additions = optimize-interval }",
     };
 
-    /// <summary>The rule set of version 0.6.0. This set is unreleased and can still change.</summary>
+    /// <summary>The rule set of version 0.6.0.</summary>
     internal static readonly SqlRules Seventh = Sixth with
     {
         Number = 7,
-        ReleasedAs = null,
+        ReleasedAs =
+            "SqlRules { Number = 7, AcceptsForeignKeysOn = True, AuthorizesSenders = True, AgreesOnTimeZone = True, "
+            + "ChargesForLongTokens = True, ChecksLongTexts = True, ComparesBrokenRows = True, "
+            + "ComparesIndexes = True, ComparesInsertedColumns = True, ChecksAddedColumns = True, "
+            + "BoundsCollectedTexts = True, BoundsEstimates = True, BoundsTriggerMemory = True, "
+            + "MatchesShadowTablesByModule = True, RejectsKeysToOwnTables = True, QualifiesPragmaFunctions = True, "
+            + "LoadsUncheckableIndexes = True, GuardsShadowTables = True, ChecksColumnCalls = True, "
+            + "DropsStatistics = True, DropsWithoutCascade = True, ExpectsRowCounts = True, FollowsClock = True, "
+            + "FunctionArgumentsMax = 1000, HasDecimals = True, HasLocalTime = True, HidesConditions = True, "
+            + "HasOwnSubstring = True, HidesOwnTables = True, JudgesKeysByStatement = True, "
+            + "JudgesOpenedTables = True, KeepsLongPieces = True, KeepsLevels = True, KeepsLocalesInIndexes = True, "
+            + "KeepsRowIds = True, LeavesOutStatistics = True, LeavesUnopenedIndexes = True, MarksSubtypes = True, "
+            + "CarriesConnections = True, MarksCheapCommits = True, ReadsAsSqlite = True, MergesByCommand = True, "
+            + "PreparesTwice = True, ReadsVirtualTables = True, RestrictsLocales = True, ReportsFailedCommits = True, "
+            + "ResetsEstimatesOnRollback = True, HasStandardErrors = True, SqlBytesMax = 67108864, "
+            + "StepsOfUpkeep = 32, SwitchesForeignKeys = True, TakesCounters = True, TakesParts = True, "
+            + "TakesSettings = True, TakesTransactions = True, TellsJournal = True, TellsResults = True, "
+            + "TrustsSchema = True, UndoesWholeStatements = True, ValueLevelMax = 7, AllowsEffects = True, "
+            + "ExplainsResultLimit = True, MeasuresMemory = True, ExtendsRowChanges = True, "
+            + "HasClusterSettings = True, HidesTablesFromEmptyCall = True, LoadsExtensions = True, HasUuids = True, "
+            + "UpdatesStatistics = True, HasNamedDatabases = True, ChecksAffectedKeys = True, "
+            + "ResetsIndexOptions = True, OrdersTimes = True, HasUniqueDatabaseIds = True, CopiesDatabases = True, "
+            + "FiltersExtensions = True, ChecksPastIgnoredFaults = True, LoadsMistypedBlobs = True, "
+            + "HasDefaultMaxSize = True, ConfinesBackupPermission = True, Additions =  }",
         HasDefaultMaxSize = true,
         ConfinesBackupPermission = true,
         ChecksAffectedKeys = true,
@@ -213,8 +236,12 @@ internal static class RuleSets
         LoadsMistypedBlobs = true,
     };
 
+    /// <summary>The rule set of version 0.7.0. This set is unreleased and can still change.</summary>
+    internal static readonly SqlRules Eighth = Seventh with { Number = 8, ReleasedAs = null };
+
     /// <summary>All rule sets in this build, oldest first.</summary>
-    internal static IReadOnlyList<SqlRules> All { get; } = [First, Second, Third, Fourth, Fifth, Sixth, Seventh];
+    internal static IReadOnlyList<SqlRules> All { get; } =
+    [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth];
 
     /// <summary>The set that a new cluster starts with, and that an existing cluster upgrades to.</summary>
     internal static SqlRules Newest => All[^1];
