@@ -397,6 +397,33 @@ public sealed class ConfigTests : IDisposable
         Assert.StartsWith("GRAFT_DATABASE", refused.Failure.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("sql", "database:\n")]
+    [InlineData("doctor", "database: ''\n")]
+    [InlineData("sql", "context: prod\ncontexts:\n  prod:\n    database: ''\n")]
+    public void An_empty_database_in_a_file_does_not_select_the_default_database(string command, string text)
+    {
+        string path = Path.Join(_home, "client.yml");
+        File.WriteAllText(path, text);
+
+        FailureException refused = Assert.Throws<FailureException>(() =>
+            GraftProgram.Read([command, "--config", path], new TestTerminal().Terminal)
+        );
+
+        Assert.Contains(": database: expected a name", refused.Failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Suggested_commands_repeat_the_context_and_its_file()
+    {
+        string path = Path.Join(_home, "client.yml");
+        File.WriteAllText(path, "contexts:\n  prod:\n    cluster: a:1,b:2\n");
+
+        Invocation run = GraftProgram.Read(["sql", "--config", path, "--context", "prod"], new TestTerminal().Terminal);
+
+        Assert.Equal($" --context prod --config {ShellWord.Of(path)}", run.Seeds.CommandSuffix);
+    }
+
     [Fact]
     public void Opening_another_address_keeps_the_database_of_the_context()
     {

@@ -190,6 +190,28 @@ public sealed class FailureTests
         Assert.StartsWith("graft command --resolve 12/3 -c ", failure.Hints[^1], StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Suggested_commands_have_all_addresses_and_the_context()
+    {
+        SeedList seeds = SeedList.Choose(["a:1,b:2"], new TestTerminal().Terminal) with
+        {
+            ContextFlags = " --context prod",
+        };
+        Exception[] errors =
+        [
+            new UnknownOutcomeException("Lost.", new WriteId(default, 12, 3)),
+            new RejectedException(RejectReason.DiskFull, "Full."),
+        ];
+
+        string[] hints =
+        [
+            .. errors.SelectMany(each => FailureMap.Of(each, CallKind.Write, seeds, Timeout, null)!.Hints),
+        ];
+
+        Assert.Equal(3, hints.Length);
+        Assert.All(hints, static hint => Assert.EndsWith(" -c a:1,b:2 --context prod", hint, StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData(RejectReason.DiskFull, 6)]
     [InlineData(RejectReason.TooLarge, 6)]

@@ -38,7 +38,7 @@ internal static class FailureMap
     internal static Failure? Of(Exception thrown, CallKind kind, SeedList seeds, TimeSpan timeout, LeaderlessView? seen)
     {
         Outcome unchanged = kind == CallKind.Read ? Outcome.None : Outcome.NotApplied;
-        string status = $"graft status -c {seeds.First}";
+        string status = $"graft status{seeds.ExplicitSuffix}";
         switch (thrown)
         {
             case FailureException known:
@@ -48,7 +48,7 @@ internal static class FailureMap
                 {
                     Facts = [Sentence(refused.Message)],
                     Outcome = unchanged,
-                    Hints = [$"graft member list -c {seeds.First}"],
+                    Hints = [$"graft member list{seeds.ExplicitSuffix}"],
                 };
             case UnknownOutcomeException unknown:
                 string resolve = $"graft command --resolve {unknown.Write.Session}/{unknown.Write.Sequence}";
@@ -57,7 +57,7 @@ internal static class FailureMap
                     unknown,
                     kind,
                     timeout,
-                    isResolvable ? [status, $"{resolve} -c {seeds.First}"] : [status]
+                    isResolvable ? [status, $"{resolve}{seeds.ExplicitSuffix}"] : [status]
                 );
             case ReadFailedException { Reason: RejectReason.TimedOut, UnfinishedLevel: null } interrupted
                 when seen is not null && HasLeader(seen):
@@ -309,7 +309,7 @@ internal static class FailureMap
         ];
         ImmutableArray<string> hints =
         [
-            isQuorumUp ? $"graft doctor -c {seeds.First}" : $"graft status -c {seeds.First}",
+            isQuorumUp ? $"graft doctor{seeds.ExplicitSuffix}" : $"graft status{seeds.ExplicitSuffix}",
         ];
         return new Failure(FailureCode.NoQuorum, "no leader is available right now")
         {
@@ -317,7 +317,9 @@ internal static class FailureMap
             Outcome = outcome,
             IsRetryable = true,
             Hints =
-                kind == CallKind.Read ? hints.Add($"graft query --consistency stale -c {seeds.First} \"...\"") : hints,
+                kind == CallKind.Read
+                    ? hints.Add($"graft query --consistency stale{seeds.ExplicitSuffix} \"...\"")
+                    : hints,
         };
     }
 

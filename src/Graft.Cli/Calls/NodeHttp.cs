@@ -163,7 +163,7 @@ internal sealed class NodeHttp : IDisposable
             Facts = [(broken.InnerException ?? broken).Message.TrimEnd('.')],
             Outcome = outcome,
             IsRetryable = outcome == Outcome.None,
-            Hints = [$"graft status -c {Node}"],
+            Hints = [$"graft status{_run.Seeds.ExplicitSuffix}"],
         };
 
     /// <summary>Returns the log index in the header <c>X-Graft-Index</c>, or null if there is none.</summary>

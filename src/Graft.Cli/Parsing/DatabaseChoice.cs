@@ -53,7 +53,7 @@ internal sealed record DatabaseChoice(string? Text, GroupId? Id = null)
 
     /// <summary>Returns the choice for a command.</summary>
     /// <exception cref="FailureException">The name is empty or ambiguous, or the flag doesn't apply.</exception>
-    internal static DatabaseChoice Of(ParseResult typed, string? flag, string? configured, string? variable)
+    internal static DatabaseChoice Of(ParseResult typed, string? flag, FoundSetting? configured, string? variable)
     {
         CommandResult command = typed.CommandResult;
         while (command.Parent is CommandResult { Parent: not null } parent)
@@ -63,19 +63,40 @@ internal sealed record DatabaseChoice(string? Text, GroupId? Id = null)
 
         // An empty value is usually an unset shell variable, which must not select the default database.
         string verb = command.Command.Name;
-        return flag is "" ? throw Failure.Usage("--database: expected a name, found an empty value")
-            : AppliesTo(verb)
-                ? new DatabaseChoice(flag ?? CheckVariable(configured is "" ? null : configured, variable))
-            : flag is null || verb is "config" or "doctor" or "status" ? None
+        bool describesDatabase = verb is "doctor" or "status";
+        if (flag is "")
+        {
+            throw Failure.Usage("--database: expected a name, found an empty value");
+        }
+
+        if (flag is null && (describesDatabase || AppliesTo(verb)))
+        {
+            ThrowIfEmpty(configured, variable);
+        }
+
+        return AppliesTo(verb) ? new DatabaseChoice(flag ?? CheckVariable(configured?.Value, variable))
+            : flag is null || describesDatabase || verb is "config" ? None
             : throw Failure.Usage($"--database doesn't apply to graft {verb}", $"graft help {verb}");
+    }
+
+    private static void ThrowIfEmpty(FoundSetting? configured, string? variable)
+    {
+        if (variable is "")
+        {
+            throw Failure.Usage("GRAFT_DATABASE: expected a name, found an empty value; set or unset it");
+        }
+
+        if (configured is { Value: "" } empty)
+        {
+            throw Failure.Usage($"{empty.Source}: database: expected a name, found an empty value; set or remove it");
+        }
     }
 
     // The flag --context hides the variables of another cluster, but the user may have meant this one to apply.
     private static string? CheckVariable(string? configured, string? variable) =>
-        variable is "" ? throw Failure.Usage("GRAFT_DATABASE: expected a name, found an empty value; set or unset it")
-        : configured is null && !GroupNames.IsDefault(variable)
+        configured is null && !GroupNames.IsDefault(variable)
             ? throw Failure.Usage("GRAFT_DATABASE doesn't apply with --context; use --database, or unset the variable")
-        : configured;
+            : configured;
 
     /// <summary>Returns whether a top-level command acts on one database.</summary>
     internal static bool AppliesTo(string verb) => Verbs.Contains(verb, StringComparer.Ordinal);

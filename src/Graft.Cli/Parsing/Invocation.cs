@@ -43,11 +43,15 @@ internal sealed class Invocation
             StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries
         );
         Shape = new TableFormat(Format, HasHeader, [.. columns], terminal.Screen);
-        Seeds = SeedList.Choose(typed.GetValue(globals.Cluster) ?? [], terminal);
+        string[] context = [.. FlagsThat(static each => each == SettingCatalog.Context), .. ConfigFlag];
+        Seeds = SeedList.Choose(typed.GetValue(globals.Cluster) ?? [], terminal) with
+        {
+            ContextFlags = string.Concat(context.Select(static word => $" {ShellWord.Of(word)}")),
+        };
         Selection = DatabaseChoice.Of(
             typed,
             DatabaseFlag,
-            terminal.Variable(SettingCatalog.Database.Variable),
+            Settings.Find(SettingCatalog.Database),
             machine.Variable(SettingCatalog.Database.Variable)
         );
         string? timeout = typed.GetValue(globals.Timeout);
@@ -311,19 +315,6 @@ internal sealed class Invocation
     /// <summary>Returns the value of a setting's global flag, or null if the flag wasn't passed.</summary>
     internal string? FlagValue(Setting setting) =>
         FlagsThat(each => each == setting) is [_, .., var last] ? last : null;
-
-    /// <summary>Returns the flags that chose the cluster, quoted for a command that the user may paste.</summary>
-    internal string DescribeCluster()
-    {
-        string[] cluster = FlagsThat(static each => each == SettingCatalog.Cluster);
-        string[] words =
-        [
-            .. cluster is [_, .. var addresses] ? ["-c", string.Join(',', addresses)] : cluster,
-            .. FlagsThat(static each => each == SettingCatalog.Context),
-            .. ConfigFlag,
-        ];
-        return string.Concat(words.Select(static word => $" {ShellWord.Of(word)}"));
-    }
 
     private Invocation With(DatabaseChoice selection)
     {

@@ -21,10 +21,19 @@ internal sealed record SeedList(ImmutableArray<NodeAddress> Addresses, string Or
 
     internal bool IsDefault => Origin == ByDefault;
 
+    /// <summary>The <c>--context</c> and <c>--config</c> flags, each with a leading space.</summary>
+    internal string ContextFlags { get; init; } = "";
+
     /// <summary>
     /// The suffix that makes a suggested command target the same cluster, or empty if no suffix is needed.
     /// </summary>
-    internal string CommandSuffix => IsTyped ? $" -c {string.Join(',', Addresses)}" : "";
+    internal string CommandSuffix => IsTyped ? ExplicitSuffix : ContextFlags;
+
+    /// <summary>
+    /// Like <see cref="CommandSuffix"/>, but also lists configured addresses. A suggestion needs all addresses, because
+    /// the first node may be the one that has failed.
+    /// </summary>
+    internal string ExplicitSuffix => $" -c {ShellWord.Of(string.Join(',', Addresses))}{ContextFlags}";
 
     /// <summary>
     /// Selects the addresses. The order of precedence is flag, environment variable, configuration files, default.

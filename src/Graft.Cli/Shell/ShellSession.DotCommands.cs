@@ -77,6 +77,8 @@ internal sealed partial class ShellSession
                     )
                 );
                 break;
+            case ".open" when words is [_, "", ..]:
+                throw Failure.Usage(".open: expected an address or a context, found an empty value");
             case ".open":
                 await OpenAsync(argument, cancellation);
                 break;

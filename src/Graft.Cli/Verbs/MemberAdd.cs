@@ -112,7 +112,11 @@ internal static class MemberAdd
         CancellationToken cancellation
     )
     {
-        string start = $"graft start {address} -c {run.Seeds.First}{(name.Length > 0 ? $" --name {name}" : "")}";
+        // A node that finds its own address in the list would try to create a cluster.
+        string members = string.Join(',', run.Seeds.Addresses.Where(seed => seed != address));
+        string start =
+            $"graft start {address} -c {(members.Length == 0 ? "MEMBER" : members)}"
+            + (name.Length > 0 ? $" --name {name}" : "");
         JsonDocument status;
         try
         {

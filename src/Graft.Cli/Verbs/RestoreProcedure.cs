@@ -69,7 +69,7 @@ internal static class RestoreProcedure
     {
         string key = run.Typed.GetValue(EncryptionFlags.Key) is { } path ? $" --archive-key {ShellWord.Of(path)}" : "";
         string encryption = request.Encrypts ? $" --encrypt{key}" : "";
-        return $"to undo: {run.Terminal.Name} restore {arguments}{encryption}{run.DescribeCluster()}\n";
+        return $"to undo: {run.Terminal.Name} restore {arguments}{encryption}{run.Seeds.CommandSuffix}\n";
     }
 
     private static string? ChooseSafetyCopy(RestoreRequest request, RestoreScope scope)

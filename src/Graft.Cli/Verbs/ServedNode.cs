@@ -111,6 +111,7 @@ internal static class ServedNode
 
         if (node.IsRemoved && await node.FinishRemovalAsync(stop.Token))
         {
+            string others = string.Join(',', start.Join);
             throw new FailureException(
                 new Failure(FailureCode.Refused, "this node was removed from its cluster")
                 {
@@ -121,7 +122,7 @@ internal static class ServedNode
                     ],
                     Hints = read.Unchanged is not null
                         ? []
-                        : [$"graft start {start.Listen} -c {(start.Join.Count == 0 ? "MEMBER" : start.Join[0])}"],
+                        : [$"graft start {start.Listen} -c {(others.Length == 0 ? "MEMBER" : others)}"],
                 }
             );
         }
