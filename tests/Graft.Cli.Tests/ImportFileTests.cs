@@ -134,7 +134,7 @@ public sealed class ImportFileTests : IDisposable
 
         Assert.Contains(
             "may be truncated",
-            Assert.Throws<FormatException>(() => SqlUnit.Find(source, out _)).Message,
+            Assert.Throws<FormatException>(() => SqlPlan.Read(source)).Message,
             StringComparison.Ordinal
         );
     }
@@ -153,7 +153,7 @@ public sealed class ImportFileTests : IDisposable
         );
         File.WriteAllText(_path, " \n\0\0");
         using var source = TextSource.Open(_path);
-        Assert.Equal("the file is empty", Assert.Throws<FormatException>(() => SqlUnit.Find(source, out _)).Message);
+        Assert.Equal("the file is empty", Assert.Throws<FormatException>(() => SqlPlan.Read(source)).Message);
     }
 
     [Theory]
@@ -480,7 +480,7 @@ public sealed class ImportFileTests : IDisposable
         {
             Assert.Equal(
                 [(2L, "INSERT INTO t VALUES('a;\nb');"), (4L, "SELECT 1")],
-                SqlFile.ReadSteps(source).Select(static step => (step.Line, step.Statement.Sql))
+                SqlFile.ReadAll(source, new()).Skip(1).Select(static step => (step.Line, step.Statement.Sql))
             );
         }
 
@@ -488,30 +488,9 @@ public sealed class ImportFileTests : IDisposable
         using TextSource broken = TextSource.Open(_path);
         Assert.StartsWith(
             "line 2:",
-            Assert.Throws<FormatException>(() => SqlFile.ReadSteps(broken).Count()).Message,
+            Assert.Throws<FormatException>(() => SqlPlan.Read(broken)).Message,
             StringComparison.Ordinal
         );
-    }
-
-    [Theory]
-    [InlineData("PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE t(x); INSERT INTO t VALUES(1); COMMIT;", true, false)]
-    [InlineData(
-        "CREATE TABLE u(x); PRAGMA foreign_keys=0; BEGIN; DROP TABLE t; COMMIT; PRAGMA foreign_keys=1;",
-        true,
-        true
-    )]
-    [InlineData("CREATE TABLE t(x); PRAGMA foreign_keys=OFF;", false, false)]
-    [InlineData("PRAGMA foreign_keys=ON; DROP TABLE t;", false, false)]
-    [InlineData("BEGIN; CREATE TABLE t(x); ROLLBACK; -- due to errors", true, true)]
-    public void A_file_that_switches_foreign_keys_off_is_one_unit(string sql, bool isUnit, bool removesRows)
-    {
-        File.WriteAllText(_path, sql);
-        using var source = TextSource.Open(_path);
-        var unit = SqlUnit.Find(source, out long total);
-
-        Assert.Equal(isUnit, unit is not null);
-        Assert.Equal(removesRows, unit?.RemovesRows ?? false);
-        Assert.Equal(SqlFile.ReadSteps(source).LongCount(), total);
     }
 
     [Theory]

@@ -204,10 +204,7 @@ public sealed class ImportNumberTests : IDisposable
         File.WriteAllText(_path, Export + more);
         using (var source = TextSource.Open(_path))
         {
-            Assert.Equal(
-                isExport ? "PRAGMA foreign_keys=OFF;" : null,
-                SqlUnit.Find(source, out _)?.Steps[0].Statement.Sql
-            );
+            Assert.Equal(isExport, SqlPlan.Read(source).Unit is { SkipsForeignKeys: true });
         }
 
         File.Delete(_path);

@@ -70,6 +70,7 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
     {
         bool isLong =
             request.StepBudget == SqlRequest.StepBudgetMax
+            || RunsScript()
             || (!ResolvesTimeouts && request.Statements.Any(static each => LongRequests.ScansWholeTable(each.Sql)));
         WriteResult written = await SendAsync(
             SqlWire.Encode(request),

@@ -10,6 +10,10 @@ namespace Graft.Cli;
 /// <param name="resumeCommand">The command that resumes the import, without the number of steps to skip.</param>
 internal sealed class ImportRun(Invocation run, Connection connection, string noun, string resumeCommand)
 {
+    internal const string StatementNoun = "statement";
+    internal const string SplitHint =
+        $"to allow batches, so that a failure can leave part of a transaction stored, add {SqlPlan.SplitFlag}";
+
     // Half of a node's default request limit, and small enough to barely affect readers.
     private const int RequestBytesMax = 512 << 10;
     private const int StepsMax = 2000;
@@ -20,6 +24,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     private readonly ConnectionMemory _memory = new();
     private ConnectionStatement? _last;
     private long _size;
+    private long _skipped;
 
     /// <summary>The number of steps imported so far, counted from the start of the file.</summary>
     internal long Done { get; private set; }
@@ -28,6 +33,9 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
 
     /// <summary>The log index of the last request, or zero within the shell's open transaction.</summary>
     internal ulong Index => _backend.Index;
+
+    /// <summary>Whether steps of this number and total size fit in an ordinary batch.</summary>
+    internal static bool FitsBatch(long count, long bytes) => count <= StepsMax && bytes <= RequestBytesMax;
 
     /// <param name="steps">All steps in the file.</param>
     /// <param name="skip">The number of steps that are already in the database.</param>
@@ -43,7 +51,9 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     )
     {
         using var bar = new TransferBar(run, "importing", total, count => Words.Count(count, noun));
-        Done = skip;
+        Done = _skipped = skip;
+        List<ImportStep> joined = [];
+        long joinedSize = 0;
         foreach (ImportStep step in steps)
         {
             if (skip-- > 0)
@@ -52,22 +62,44 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
                 continue;
             }
 
-            if (_batch.Count > 0 && (_size + step.Size > RequestBytesMax || _batch.Count == StepsMax))
+            if (!step.JoinsPrevious)
             {
-                first = await FlushAsync(first, cancellation);
-                bar.Report(Done);
+                await AddJoinedAsync();
             }
 
-            _batch.Add(step);
-            _size += step.Size;
+            joined.Add(step);
+            joinedSize += step.Size;
         }
 
+        await AddJoinedAsync();
         if (_batch.Count > 0 || first is not null)
         {
             await FlushAsync(first, cancellation);
         }
 
         await ImportStatistics.UpdateAsync(run, connection, Done, cancellation);
+
+        // Steps that must stay together get a request of their own if they exceed a batch.
+        async ValueTask AddJoinedAsync()
+        {
+            if (
+                _batch.Count > 0
+                && joined.Count > 0
+                && (
+                    !FitsBatch(_batch.Count + joined.Count, _size + joinedSize)
+                    || _batch[0].AreKeysOff != joined[0].AreKeysOff
+                )
+            )
+            {
+                first = await FlushAsync(first, cancellation);
+                bar.Report(Done);
+            }
+
+            _batch.AddRange(joined);
+            _size += joinedSize;
+            joined.Clear();
+            joinedSize = 0;
+        }
     }
 
     private async Task<SqlStatement?> FlushAsync(SqlStatement? first, CancellationToken cancellation)
@@ -77,6 +109,11 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
         SqlStatement?[] wanted = [run.Terminal.Transaction is null ? DeferForeignKeys : null, first];
         SqlStatement[] before = [.. wanted.OfType<SqlStatement>()];
         SqlStatement[] statements = [.. before, .. _batch.Select(static step => step.Statement)];
+        bool isLargeTransaction = _batch.Count > 1 && !FitsBatch(_batch.Count, _size);
+        _backend.RunsScript = () => isLargeTransaction;
+        _memory.Pragmas = _batch is [{ AreKeysOff: true }, ..]
+            ? _memory.Pragmas | PragmaFlags.ForeignKeysOff
+            : _memory.Pragmas & ~PragmaFlags.ForeignKeysOff;
         SqlAnswer answer;
         try
         {
@@ -110,7 +147,8 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
                                     + "references a row that does not exist",
                             ]
                             : [],
-                    }
+                    },
+                    mayFitIfSplit: isLargeTransaction && SqlUnit.IsTooExpensive(failure.Message)
                 )
             );
         }
@@ -154,7 +192,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
         return (await sql.ExecuteAsync([.. statements.Select(Classify)], ExecutionOptions.Atomic, cancellation)).First;
     }
 
-    private Failure WithProgress(Failure failure)
+    private Failure WithProgress(Failure failure, bool mayFitIfSplit = false)
     {
         if (run.Terminal.Transaction is not null)
         {
@@ -170,6 +208,9 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
             };
         }
 
+        string[] none = [];
+        string resume =
+            $"{resumeCommand} --skip {Done.ToString(CultureInfo.InvariantCulture)}{run.Seeds.CommandSuffix}";
         bool isUnknown = failure.Outcome == Outcome.Unknown;
         string remainder = isUnknown
             ? $"the outcome of the next {Words.Count(_batch.Count, noun)} is unknown: "
@@ -183,15 +224,25 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
                 Done == 0 ? $"no {noun} {(isUnknown ? $"is known to have been imported; {remainder}" : "was imported")}"
                 : Done == 1 ? $"the first {noun} was imported; {remainder}"
                 : $"the first {Words.Count(Done, noun)} were imported; {remainder}",
+                .. Done > 0 && noun == StatementNoun && _batch is [var next, ..] ? [DescribePosition(next)] : none,
             ],
+
+            // Repeating the command would repeat the stored batches.
+            IsRetryable = failure.IsRetryable && Done == _skipped,
             Outcome =
                 isUnknown ? Outcome.Unknown
                 : Done == 0 ? Outcome.NotApplied
                 : Outcome.None,
-            Hints =
-                Done == 0 || isUnknown
-                    ? failure.Hints
-                    : [string.Create(CultureInfo.InvariantCulture, $"{resumeCommand} --skip {Done}")],
+            Hints = [.. Done == 0 || isUnknown ? failure.Hints : [resume], .. mayFitIfSplit ? [SplitHint] : none],
         };
     }
+
+    // The count of statements omits BEGIN and COMMIT, so only a line identifies the position.
+    private static string DescribePosition(ImportStep next) =>
+        $"the next statement is on line {Words.Number(next.Line)}"
+        + (
+            next.ContinuedLine > 0
+                ? $"; the transaction on line {Words.Number(next.ContinuedLine)} was split, and is stored up to there"
+                : ""
+        );
 }

@@ -34,7 +34,7 @@ internal static class ScriptNeeds
         try
         {
             IEnumerable<byte[]> definitions = SqlFile
-                .ReadSteps(source)
+                .ReadAll(source, new DumpCounters())
                 .Select(static step => DefinitionIn(step.Statement.Sql))
                 .OfType<byte[]>();
             unmet = [.. from need in Find(run, definitions) where !need.IsMetBy(extensions) select need.Warning];

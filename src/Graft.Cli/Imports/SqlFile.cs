@@ -3,21 +3,10 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>
-/// Reads the statements of a SQL file. Can omit the connection-scoped statements that dumps start and end with.
-/// </summary>
+/// <summary>Reads the statements of a SQL file.</summary>
 internal static class SqlFile
 {
     private const int ReadCharacters = 64 << 10;
-
-    /// <summary>
-    /// Returns the statements that can be sent in batches, omitting those that begin or commit transactions or toggle
-    /// foreign keys.
-    /// </summary>
-    /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
-    internal static IEnumerable<ImportStep> ReadSteps(TextSource source) =>
-        ReadAll(source, new DumpCounters())
-            .Where(static step => !IsConnectionScoped(StatementInfo.Of(step.Statement.Sql)));
 
     /// <summary>Returns all statements, as rewritten by <see cref="DumpCounters"/>.</summary>
     /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
@@ -74,9 +63,4 @@ internal static class SqlFile
             ? null
             : new ImportStep(begins, new SqlStatement(statement.Trim()), Encoding.UTF8.GetByteCount(statement) + 8);
     }
-
-    /// <summary>Whether a statement begins or commits a transaction, or is a <c>foreign_keys</c> pragma.</summary>
-    internal static bool IsConnectionScoped(StatementInfo statement) =>
-        statement.Kind is StatementKind.Begin or StatementKind.Commit
-        || ConnectionPragmas.FlagOf(statement) is PragmaFlags.ForeignKeysOff or PragmaFlags.DeferForeignKeys;
 }

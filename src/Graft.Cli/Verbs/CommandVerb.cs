@@ -74,6 +74,11 @@ internal static class CommandVerb
             SqlStatement statement = await input.ReadAsync(run, cancellation);
             var counters = new DumpCounters(needsHead: true);
             statement = statement with { Sql = counters.RewriteScript(statement.Sql) };
+            if (counters.Damage is { } damage)
+            {
+                throw Failure.Usage(damage);
+            }
+
             if (counters.Note is { } note)
             {
                 run.Warn(note);

@@ -83,8 +83,12 @@ internal static class ImportVerb
     };
     private static readonly Option<string?> Skip = new("--skip")
     {
-        Description = "Skip this many rows, to resume an earlier import",
+        Description = "Skip this many rows or statements, to resume an earlier import",
         HelpName = "count",
+    };
+    private static readonly Option<bool> SplitTransactions = new(SqlPlan.SplitFlag)
+    {
+        Description = "Commit a SQL file's large transactions in batches, even if they change existing data",
     };
     private static readonly Option<bool> DryRun = new("--dry-run")
     {
@@ -111,6 +115,7 @@ internal static class ImportVerb
                 NoQuotes,
                 SkipLines,
                 Skip,
+                SplitTransactions,
                 DryRun,
                 EncryptionFlags.Key,
             },
@@ -126,7 +131,9 @@ internal static class ImportVerb
                 "its data, the command rejects the file before it sends any rows.",
                 "Rows are committed in batches of up to 2,000 rows or half a megabyte. If the",
                 "import stops early, graft import prints a command that you can run to resume it,",
-                "unless the outcome of the last batch is unknown.",
+                "unless the outcome of the last batch is unknown. A transaction in a SQL file is",
+                "split into batches only if it has nothing but plain inserts, or only fills",
+                "tables that it creates.",
             ],
         };
         return verbs.Calling(verb, RunAsync);
@@ -231,19 +238,19 @@ internal static class ImportVerb
         CancellationToken cancellation
     )
     {
-        long total;
-        SqlUnit? unit;
-        List<byte[]> definitions = [];
+        SqlPlan plan;
         try
         {
-            unit = SqlUnit.Find(source, out total, run.Warn, definitions);
+            plan = SqlPlan.Read(source, skip, run.Typed.GetValue(SplitTransactions));
         }
         catch (Exception exception) when (exception is FormatException or IOException or DecoderFallbackException)
         {
             throw source.Unreadable(exception);
         }
 
-        await ScriptNeeds.WarnAsync(run, connection, definitions, cancellation);
+        long total = plan.Total;
+        plan.Notes.ForEach(run.Warn);
+        await ScriptNeeds.WarnAsync(run, connection, plan.Definitions, cancellation);
         string readAs = source.EncodingName == TextEncoding.Utf8.Name ? "" : $"read as {source.EncodingName}\n";
         if (run.Typed.GetValue(DryRun))
         {
@@ -264,13 +271,13 @@ internal static class ImportVerb
             run.Inform($"{source.Path}: {readAs.TrimEnd()}");
         }
 
-        if (unit is not null && skip == 0 && await TrySendAsync(run, connection, source, unit, total, cancellation))
+        if (await TrySendAsync(run, connection, source, plan, cancellation))
         {
             return 0;
         }
 
-        var import = new ImportRun(run, connection, "statement", ResumeCommand(run, source.Path, null));
-        await import.SendAsync(SqlFile.ReadSteps(source), skip, null, total, cancellation);
+        var import = new ImportRun(run, connection, ImportRun.StatementNoun, ResumeCommand(run, source.Path, null));
+        await import.SendAsync(plan.ReadSteps(source), skip, null, total, cancellation);
         await ReportAsync(
             run,
             "Imported",
@@ -284,26 +291,30 @@ internal static class ImportVerb
         return 0;
     }
 
-    // Sends the whole file as one request. Returns false to fall back to batches if the request can't be atomic
-    // (the file is too large, or a member isn't upgraded yet) and the file removes no rows. That is the case for a
-    // dump, which disables foreign keys like a migration but only creates tables and rows.
+    // Sends the whole file as one write. Returns false to use batches, which a plan may also allow if that write is
+    // too expensive, or a member isn't upgraded yet. That is the case for a dump, which only creates tables and rows.
     private static async Task<bool> TrySendAsync(
         Invocation run,
         Connection connection,
         TextSource source,
-        SqlUnit unit,
-        long total,
+        SqlPlan plan,
         CancellationToken cancellation
     )
     {
+        if (plan.Unit is not { } unit)
+        {
+            return false;
+        }
+
+        long total = plan.Total;
         ulong index;
         try
         {
             index = await unit.SendAsync(run, connection, source, cancellation);
         }
-        catch (FailureException exception) when (!unit.RemovesRows && SqlUnit.MayFitInBatches(exception.Failure))
+        catch (FailureException exception) when (SqlUnit.MayFitInBatches(exception.Failure))
         {
-            return false;
+            return plan.AllowsBatches ? false : throw new FailureException(plan.Explain(exception.Failure));
         }
 
         await ImportStatistics.UpdateAsync(run, connection, total, cancellation);
@@ -512,6 +523,7 @@ internal static class ImportVerb
                         ShortRows,
                         NoQuotes,
                         SkipLines,
+                        SplitTransactions,
                         EncryptionFlags.Key,
                     }.SelectMany(option =>
                         run.Typed.GetResult(option) is { Implicit: false } result

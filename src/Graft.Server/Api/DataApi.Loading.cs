@@ -37,6 +37,7 @@ internal sealed partial class DataApi
             TimeLimit = WriteAllowance.TimeOf(budget),
             Sender = exchange.Caller.Sender,
         };
+        ThrowIfDamaged(counters);
         await RespondToLoadAsync(
             exchange,
             await database.ExecuteAsync(request, WriteOptionsOf(exchange), exchange.Aborted),
@@ -86,6 +87,7 @@ internal sealed partial class DataApi
         await using FileStream? rewritten = await CopyScriptAsync(counters, text, Stream.Null, exchange.Aborted)
             ? File.Create(cluster.Options.NewUpload(), 1 << 16, FileOptions.DeleteOnClose)
             : null;
+        ThrowIfDamaged(counters);
         if (rewritten is not null)
         {
             await CopyScriptAsync(new DumpCounters(), text, rewritten, exchange.Aborted);
@@ -116,6 +118,14 @@ internal sealed partial class DataApi
                         + "which converts and loads the script"
                 );
             }
+        }
+    }
+
+    private static void ThrowIfDamaged(DumpCounters counters)
+    {
+        if (counters.Damage is { } damage)
+        {
+            throw new RequestRefusedException(damage);
         }
     }
 

@@ -20,7 +20,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     private const long LoadSteps = SqlRequest.StepBudgetMax;
 
     // Roughly the largest script that can run within the LoadSteps budget.
-    private const long TextBytesMax = 256 << 20;
+    internal const long TextBytesMax = 256 << 20;
 
     /// <summary>The content type of an NDJSON response.</summary>
     internal const string Lines = "application/x-ndjson";

@@ -140,10 +140,11 @@ public sealed class DatabaseFile : IDisposable
                 );
             }
 
-            if (!connection.IsAutocommit)
+            if (!connection.IsAutocommit || counters.Damage is not null)
             {
                 throw new DatabaseFileException(
-                    "the SQL script begins a transaction but never commits it; the script may be truncated"
+                    counters.Damage
+                        ?? "the SQL script begins a transaction but never commits it; the script may be truncated"
                 );
             }
 

@@ -35,6 +35,9 @@ internal sealed class DumpCounters(bool needsHead = false)
                 + "counters, run that statement on its own"
             : null;
 
+    /// <summary>An error message if the script is a dump that sqlite3 couldn't complete, or null.</summary>
+    internal string? Damage { get; private set; }
+
     /// <summary>Rewrites one or more complete statements.</summary>
     internal string RewriteScript(string script)
     {
@@ -76,6 +79,14 @@ internal sealed class DumpCounters(bool needsHead = false)
     /// <returns>The SQL to run instead, which may be only whitespace, or null to run the statement as it is.</returns>
     internal byte[]? Rewrite(ReadOnlySpan<byte> sql)
     {
+        // Such a dump runs without an error, but stores nothing (the .dump command in shell.c).
+        if (_previousVerb == "ROLLBACK" && sql.StartsWith(" -- due to errors"u8))
+        {
+            Damage =
+                "the dump ends with ROLLBACK, because sqlite3 couldn't read the whole database; "
+                + "create a new dump with sqlite3's .recover command";
+        }
+
         // The first tokens name the verb and the table. The rest of an INSERT may be very long.
         _tokens.Read(sql[..EndOfHead(sql)]);
         string verb = NameAt(sql, 0).ToUpperInvariant();

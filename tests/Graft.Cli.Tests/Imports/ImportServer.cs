@@ -24,6 +24,22 @@ public sealed class ImportServer : IAsyncLifetime
     internal Task<TestTerminal> RunAsync(int code, params string[] words) =>
         new TestTerminal().ExpectAsync(code, [.. words, "-c", _server.Peer]);
 
+    /// <summary>Runs a command, and returns its exit code.</summary>
+    internal Task<int> TryAsync(params string[] words) =>
+        new TestTerminal().RunAsync([.. words, "--timeout", "4m", "-c", _server.Peer]);
+
+    /// <summary>Sends a script to <c>/db/load</c>, and returns the status code.</summary>
+    internal async Task<int> LoadAsync(string script)
+    {
+        using var content = new StringContent(script);
+        using HttpResponseMessage response = await _http.PostAsync(
+            new Uri($"http://{_server.Peer}/db/load"),
+            content,
+            Token
+        );
+        return (int)response.StatusCode;
+    }
+
     internal async Task<string> ShellAsync(string script) =>
         (await new TestTerminal { Input = script }.ExpectAsync(0, "sql", "-c", _server.Peer)).Out;
 
