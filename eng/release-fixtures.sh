@@ -239,6 +239,29 @@ record_databases() {
   done
 }
 
+# A copy of a database with the default size limit, an account that may only take backups, and an encrypted backup.
+record_copies() {
+  mkdir -p "$output/copies" "$work/copies/server"
+  cd "$work/copies"
+  echo "the cluster secret of the release fixtures" >server/secret
+  printf '%064d\n' 7 >server/backup.key
+  chmod 600 server/secret server/backup.key
+
+  start_node
+  admin user add root admin --no-password
+  admin token create root --expires never >server/root.token
+  as_root database create template
+  as_root command --database template "CREATE TABLE orders(item); INSERT INTO orders VALUES ('lamp')"
+  as_root configuration set default-max-size=16MiB
+  as_root database create tenant --from template
+  as_root command --database tenant "INSERT INTO orders VALUES ('desk')"
+  as_root user add nightly backup --no-password
+  as_root token create nightly --expires never >server/nightly.token
+  as_root backup "$output/copies/backup.enc" --all --encrypt --archive-key server/backup.key
+  stop_node KILL
+  pack copies/server server
+}
+
 is_upload_archived() {
   rm -rf ../restored
   "$graft" restore ../run-archive --files media --to ../restored && test -s ../restored/last.txt
@@ -288,5 +311,6 @@ record_server switched --replication statements --archive "$work/switched/archiv
 record_archive switched
 record_undo
 record_databases
+record_copies
 record_run
 record_library

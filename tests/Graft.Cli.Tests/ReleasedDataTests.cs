@@ -45,6 +45,12 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.5.0/statements", false)]
     [InlineData("0.5.0/switched", true)]
     [InlineData("0.5.0/switched", false)]
+    [InlineData("0.6.0/effects", true)]
+    [InlineData("0.6.0/effects", false)]
+    [InlineData("0.6.0/statements", true)]
+    [InlineData("0.6.0/statements", false)]
+    [InlineData("0.6.0/switched", true)]
+    [InlineData("0.6.0/switched", false)]
     public async Task A_data_directory_opens_with_its_rows_and_accounts(string release, bool keepsDatabaseFiles)
     {
         await ExtractAsync(release, "server");
@@ -83,6 +89,9 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.5.0/effects")]
     [InlineData("0.5.0/statements")]
     [InlineData("0.5.0/switched")]
+    [InlineData("0.6.0/effects")]
+    [InlineData("0.6.0/statements")]
+    [InlineData("0.6.0/switched")]
     public async Task An_archive_restores_its_base_and_the_writes_after_it(string release)
     {
         string archive = await ExtractAsync(release, "archive");
@@ -106,6 +115,8 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.4.0/statements", 0)]
     [InlineData("0.5.0/effects", 1)]
     [InlineData("0.5.0/statements", 0)]
+    [InlineData("0.6.0/effects", 1)]
+    [InlineData("0.6.0/statements", 0)]
     public async Task An_archive_restores_its_accounts_and_webhooks_into_a_new_cluster(string release, int webhooks)
     {
         await ExtractAsync(release, "server");
@@ -130,6 +141,8 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.4.0/switched")]
     [InlineData("0.5.0/effects")]
     [InlineData("0.5.0/switched")]
+    [InlineData("0.6.0/effects")]
+    [InlineData("0.6.0/switched")]
     public async Task A_data_directory_keeps_its_webhook_and_vector_index(string release)
     {
         const string Nearest = "SELECT id FROM vector_top_k('places_embedding', vector32('[0.1, 0.9]'), 1)";
@@ -152,6 +165,8 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.4.0/switched")]
     [InlineData("0.5.0/effects")]
     [InlineData("0.5.0/switched")]
+    [InlineData("0.6.0/effects")]
+    [InlineData("0.6.0/switched")]
     public async Task A_data_directory_keeps_its_cluster_settings(string release)
     {
         await ExtractAsync(release, "server");
@@ -167,6 +182,8 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.4.0/statements")]
     [InlineData("0.5.0/effects")]
     [InlineData("0.5.0/statements")]
+    [InlineData("0.6.0/effects")]
+    [InlineData("0.6.0/statements")]
     public async Task A_session_survives_the_upgrade_and_is_valid_in_no_other_cluster(string release)
     {
         await ExtractAsync(release, "server");
@@ -206,6 +223,8 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.4.0/switched")]
     [InlineData("0.5.0/effects")]
     [InlineData("0.5.0/switched")]
+    [InlineData("0.6.0/effects")]
+    [InlineData("0.6.0/switched")]
     public async Task Row_changes_keep_their_positions_and_values(string release)
     {
         await ExtractAsync(release, "server");
@@ -242,6 +261,7 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.3.0")]
     [InlineData("0.4.0")]
     [InlineData("0.5.0")]
+    [InlineData("0.6.0")]
     public async Task An_archive_of_graft_run_restores_its_databases_and_files(string release)
     {
         string archive = await ExtractAsync(release, "run-archive");
@@ -268,6 +288,8 @@ public sealed class ReleasedDataTests : IDisposable
     [Theory]
     [InlineData("0.5.0/databases", true)]
     [InlineData("0.5.0/databases", false)]
+    [InlineData("0.6.0/databases", true)]
+    [InlineData("0.6.0/databases", false)]
     public async Task A_data_directory_keeps_its_named_databases(string release, bool keepsDatabaseFiles)
     {
         await ExtractAsync(release, "server");
@@ -284,6 +306,7 @@ public sealed class ReleasedDataTests : IDisposable
 
     [Theory]
     [InlineData("0.5.0/databases")]
+    [InlineData("0.6.0/databases")]
     public async Task An_archive_restores_its_named_databases_into_a_new_cluster(string release)
     {
         await ExtractAsync(release, "server");
@@ -298,6 +321,7 @@ public sealed class ReleasedDataTests : IDisposable
 
     [Theory]
     [InlineData("0.5.0/databases")]
+    [InlineData("0.6.0/databases")]
     public async Task An_archive_restores_a_dropped_database(string release)
     {
         await ExtractAsync(release, "server");
@@ -312,6 +336,7 @@ public sealed class ReleasedDataTests : IDisposable
 
     [Theory]
     [InlineData("0.5.0/databases")]
+    [InlineData("0.6.0/databases")]
     public async Task A_backup_directory_restores_its_named_databases_into_a_new_cluster(string release)
     {
         await ExtractAsync(release, "server");
@@ -321,6 +346,41 @@ public sealed class ReleasedDataTests : IDisposable
         await new TestTerminal().ExpectAsync(0, ["restore", backup, "--all", "--yes", .. AsOperator(server)]);
 
         await AssertDatabasesAsync(server);
+    }
+
+    [Theory]
+    [InlineData("0.6.0/copies", true)]
+    [InlineData("0.6.0/copies", false)]
+    public async Task A_data_directory_keeps_its_copied_database_and_backup_account(
+        string release,
+        bool keepsDatabaseFiles
+    )
+    {
+        await ExtractAsync(release, "server");
+        if (!keepsDatabaseFiles)
+        {
+            Directory.Delete(PathOf("data/sqlite"), recursive: true);
+        }
+
+        await using GraftServer server = await StartAsync("data", PathOf("secret"));
+
+        await AssertCopiesAsync(server);
+        string[] nightly = ["-c", $"{server.Address}", "--token-file", PathOf("nightly.token")];
+        await new TestTerminal().ExpectAsync(0, ["backup", PathOf("all"), "--all", .. nightly]);
+        await new TestTerminal().ExpectAsync((int)FailureCode.Auth, ["command", "CREATE TABLE t(a)", .. nightly]);
+    }
+
+    [Theory]
+    [InlineData("0.6.0/copies")]
+    public async Task An_encrypted_backup_restores_its_databases_and_settings_into_a_new_cluster(string release)
+    {
+        await ExtractAsync(release, "server");
+        await using GraftServer server = await StartAsync("new", PathOf("secret"));
+        string[] backup = [FixtureOf(release, "backup.enc"), "--archive-key", PathOf("backup.key")];
+
+        await new TestTerminal().ExpectAsync(0, ["restore", .. backup, "--all", "--yes", .. AsOperator(server)]);
+
+        await AssertCopiesAsync(server);
     }
 
     private static string FixtureOf(string release, string name) =>
@@ -351,9 +411,28 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Equal("lamp\ndesk", await QueryAsync("SELECT item FROM orders", [.. all, "--database", "shop"]));
         Assert.Equal("13\n33\n43", await QueryAsync(Indexed, metrics));
         Assert.Equal("ok", await QueryAsync("PRAGMA integrity_check", metrics));
-        TestTerminal list = await new TestTerminal().ExpectAsync(0, ["database", "list", "--json", .. all]);
+        await AssertSizeLimitsAsync(server, "default 0", "metrics 0", $"shop {8 << 20}");
+    }
+
+    // The rows and the setting of record_copies in eng/release-fixtures.sh.
+    private async Task AssertCopiesAsync(GraftServer server)
+    {
+        string[] all = AsOperator(server);
+        await new TestTerminal().ExpectAsync(0, ["database", "create", "later", .. all]);
+
+        Assert.Equal("lamp", await QueryAsync("SELECT item FROM orders", [.. all, "--database", "template"]));
+        Assert.Equal("lamp\ndesk", await QueryAsync("SELECT item FROM orders", [.. all, "--database", "tenant"]));
+        await AssertSizeLimitsAsync(server, "default 0", $"later {16 << 20}", "template 0", $"tenant {16 << 20}");
+    }
+
+    private async Task AssertSizeLimitsAsync(GraftServer server, params string[] expected)
+    {
+        TestTerminal list = await new TestTerminal().ExpectAsync(
+            0,
+            ["database", "list", "--json", .. AsOperator(server)]
+        );
         Assert.Equal(
-            ["default 0", "metrics 0", $"shop {8 << 20}"],
+            expected,
             JsonNode.Parse(list.Out)!["databases"]!
                 .AsArray()
                 .Select(static each => $"{each!["name"]} {(long?)each["maxBytes"] ?? 0}")

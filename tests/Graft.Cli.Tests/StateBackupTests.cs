@@ -118,6 +118,7 @@ public sealed class StateBackupTests : IDisposable
     [InlineData("0.3.0", "3")]
     [InlineData("0.4.0", "3")]
     [InlineData("0.5.0", "4")]
+    [InlineData("0.6.0", "3")]
     public async Task A_backup_of_a_released_version_is_restored(string release, string total)
     {
         var restored = new Blob();

@@ -19,9 +19,11 @@ public sealed class ReleasedUndoTests : IDisposable
     public void Dispose() => Directory.Delete(_root, recursive: true);
 
     [Theory]
-    [InlineData("plain")]
-    [InlineData("inside")]
-    public async Task A_write_in_or_before_a_transaction_of_release_0_5_0_is_undone(string table)
+    [InlineData("0.5.0", "plain")]
+    [InlineData("0.5.0", "inside")]
+    [InlineData("0.6.0", "plain")]
+    [InlineData("0.6.0", "inside")]
+    public async Task A_write_in_or_before_a_transaction_of_a_release_is_undone(string release, string table)
     {
         Assert.SkipUnless(
             SqliteLibrary.Load(null).Version == "3.53.4"
@@ -29,7 +31,7 @@ public sealed class ReleasedUndoTests : IDisposable
                 && RuntimeInformation.ProcessArchitecture == Architecture.X64,
             "Replaying the fixture's log requires the SQLite library that wrote it, which the fixture omits."
         );
-        string fixture = Path.Join(SourceTree.Root, "tests", "Releases", "0.5.0", "undo.zip");
+        string fixture = Path.Join(SourceTree.Root, "tests", "Releases", release, "undo.zip");
         await ZipFile.ExtractToDirectoryAsync(fixture, _root, Token);
         string archive = Path.Join(_root, "archive");
         await using GraftServer server = await GraftServer.StartAsync(

@@ -32,6 +32,8 @@ public sealed class ReleasedRunTests
     [InlineData("0.4.0", false)]
     [InlineData("0.5.0", true)]
     [InlineData("0.5.0", false)]
+    [InlineData("0.6.0", true)]
+    [InlineData("0.6.0", false)]
     public async Task The_application_finds_its_rows_and_can_write(string release, bool keepsFiles)
     {
         Assert.SkipUnless(
