@@ -53,9 +53,6 @@ internal sealed class RestoreApi(
             await (
                 database is null ? RestoreRootsAsync(exchange, path) : RestoreDatabaseAsync(exchange, path, database)
             );
-            ulong index = data.Group!.Applied.Value;
-            exchange.SetHeader("X-Graft-Index", index);
-            await exchange.RespondJsonAsync(json => JsonTree.Write(json, new JsonObject { ["index"] = index }));
         }
         catch (Exception exception) when (exception is InvalidDataException or DatabaseFileException)
         {
@@ -70,6 +67,11 @@ internal sealed class RestoreApi(
 
             Volatile.Write(ref _isRunning, 0);
         }
+
+        // Respond last, because the client may then start its next restore.
+        ulong index = data.Group!.Applied.Value;
+        exchange.SetHeader("X-Graft-Index", index);
+        await exchange.RespondJsonAsync(json => JsonTree.Write(json, new JsonObject { ["index"] = index }));
     }
 
     private static RequestRefusedException Rejected(RequestContext exchange, int status, string message)

@@ -53,7 +53,13 @@ internal sealed partial class DataApi
     /// <param name="file">A temporary file that buffers the script.</param>
     /// <param name="lifetime">The time allowed for replication.</param>
     /// <param name="progress">Receives replication progress.</param>
-    internal async Task LoadTextAsync(RequestContext exchange, Stream file, TimeSpan lifetime, LoadProgress progress)
+    /// <returns>A function that sends the response.</returns>
+    internal async Task<Func<Task>> LoadTextAsync(
+        RequestContext exchange,
+        Stream file,
+        TimeSpan lifetime,
+        LoadProgress progress
+    )
     {
         long budget = LoadBudgetOf(exchange);
         WriteOptions options = WriteOptionsOf(exchange);
@@ -105,7 +111,7 @@ internal sealed partial class DataApi
             progress,
             exchange.Aborted
         );
-        await RespondToLoadAsync(exchange, written, Loaded, head.AsSpan().StartsWith(D1Head), counters.Note);
+        return () => RespondToLoadAsync(exchange, written, Loaded, head.AsSpan().StartsWith(D1Head), counters.Note);
 
         static void ThrowIfTooLong(long bytes)
         {

@@ -268,7 +268,7 @@ internal sealed class FileApi(
         if (cluster.Group.Members.Members.Length > 1)
         {
             throw new RequestRefusedException(
-                StatusCodes.Status503ServiceUnavailable,
+                StatusCodes.Status409Conflict,
                 "/boot requires a single-node cluster; use /db/load instead"
             );
         }
@@ -336,8 +336,8 @@ internal sealed class FileApi(
     }
 
     // The upload is replicated in chunks, but the hash of the whole file must be known first. So buffer the upload on
-    // this node's disk.
-    private async Task RunLoadAsync(Func<FileStream, Task> load)
+    // this node's disk. The load returns a function that sends its response.
+    private async Task RunLoadAsync(Func<FileStream, Task<Func<Task>>> load)
     {
         // Allow one load at a time. A second load would abort the first one in the log, and until then the concurrent
         // uploads could fill the disk.
@@ -349,10 +349,11 @@ internal sealed class FileApi(
             );
         }
 
+        Func<Task> respond;
         try
         {
             await using var file = new UploadFile(cluster.Options.NewUpload(), database.Machine?.Space);
-            await load(file);
+            respond = await load(file);
         }
         catch (InvalidDataException exception)
         {
@@ -371,9 +372,12 @@ internal sealed class FileApi(
         {
             _progress.End();
         }
+
+        // The client may start its next load as soon as it has the response.
+        await respond();
     }
 
-    private async Task ReplaceAsync(RequestContext exchange, FileStream file)
+    private async Task<Func<Task>> ReplaceAsync(RequestContext exchange, FileStream file)
     {
         WriteOptions options = IdempotencyKey.OptionsOf(exchange, cluster.Group);
         await exchange.Request.BodyReader.CopyToAsync(file, exchange.Aborted);
@@ -388,6 +392,11 @@ internal sealed class FileApi(
             exchange.Aborted
         );
         vitals.RecordLoad();
+        return () => RespondToReplaceAsync(exchange, written);
+    }
+
+    private async Task RespondToReplaceAsync(RequestContext exchange, SqlWritten written)
+    {
         cluster.SetServedBy(exchange);
         if (written.Index != default)
         {
