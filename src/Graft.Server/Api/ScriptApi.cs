@@ -27,44 +27,64 @@ internal sealed class ScriptApi(
 
     internal Route Route => new("/api/v1/databases/execute", RequiredPermission.Administrator) { Post = ExecuteAsync };
 
-    private static async Task<(string Sql, string[]? Only, string[] Except)> ReadAsync(RequestContext exchange)
+    // A script can be as large as any write, which is too large for a JSON tree.
+    private static (SqlStatement Script, string[]? Only, string[] Except) Parse(ReadOnlyMemory<byte> body)
     {
         const string Expected = "expected sql (a string), and optionally only and except (arrays of names)";
-        (string? sql, string[]? only, string[] except) = (null, null, []);
-        JsonElement body = JsonTree.ReadObject(await exchange.ReadBodyAsync())
-            ?? throw new RequestRefusedException($"the request body must be a JSON object; {Expected}");
-        foreach (JsonProperty field in body.EnumerateObject())
+        const string NotAnObject = $"the request body must be a JSON object; {Expected}";
+        (ReadOnlyMemory<byte> sql, string[]? only, string[] except) = (default, null, []);
+        var json = new Utf8JsonReader(body.Span);
+        try
         {
-            switch (field.Name, field.Value.ValueKind)
+            if (!json.Read() || json.TokenType != JsonTokenType.StartObject)
             {
-                case ("sql", JsonValueKind.String):
-                    sql = field.Value.GetString();
-                    break;
-                case ("only", JsonValueKind.Array):
-                    only = NamesOf(field);
-                    break;
-                case ("except", JsonValueKind.Array):
-                    except = NamesOf(field);
-                    break;
-                default:
-                    throw new RequestRefusedException($"unknown or invalid field '{field.Name}'; {Expected}");
+                throw new RequestRefusedException(NotAnObject);
             }
+
+            while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
+            {
+                string name = json.GetString()!;
+                json.Read();
+                switch (name, json.TokenType)
+                {
+                    case ("sql", JsonTokenType.String):
+                        sql = StatementParser.ReadSql(ref json, body);
+                        break;
+                    case ("only", JsonTokenType.StartArray):
+                        only = ReadNames(ref json, name);
+                        break;
+                    case ("except", JsonTokenType.StartArray):
+                        except = ReadNames(ref json, name);
+                        break;
+                    default:
+                        throw new RequestRefusedException($"unknown or invalid field '{name}'; {Expected}");
+                }
+            }
+
+            // Throws if anything follows the object.
+            json.Read();
+        }
+        catch (Exception exception) when (exception is JsonException or InvalidOperationException)
+        {
+            throw new RequestRefusedException(NotAnObject);
         }
 
-        return string.IsNullOrWhiteSpace(sql)
-            ? throw new RequestRefusedException($"the request has no script; {Expected}")
-            : (SqlTextCheck.WithoutZeros(sql), only, except);
+        return sql.Span.ContainsAnyExcept(" \t\r\n"u8)
+            ? (SqlStatement.FromUtf8(sql), only, except)
+            : throw new RequestRefusedException($"the request has no script; {Expected}");
+    }
 
-        static string[] NamesOf(JsonProperty field) =>
-            [
-                .. field
-                    .Value.EnumerateArray()
-                    .Select(each =>
-                        each.ValueKind == JsonValueKind.String
-                            ? each.GetString()!
-                            : throw new RequestRefusedException($"{field.Name} must be an array of names")
-                    ),
-            ];
+    private static string[] ReadNames(ref Utf8JsonReader json, string field)
+    {
+        List<string> names = [];
+        while (json.Read() && json.TokenType == JsonTokenType.String)
+        {
+            names.Add(json.GetString()!);
+        }
+
+        return json.TokenType == JsonTokenType.EndArray
+            ? [.. names]
+            : throw new RequestRefusedException($"{field} must be an array of names");
     }
 
     private async Task ExecuteAsync(RequestContext exchange)
@@ -89,8 +109,10 @@ internal sealed class ScriptApi(
             );
         }
 
-        (string sql, string[]? only, string[] except) = await ReadAsync(exchange);
-        var request = new SqlRequest([new SqlStatement(sql)])
+        (SqlStatement script, string[]? only, string[] except) = Parse(
+            exchange.Reserve(await exchange.ReadBodyAsync())
+        );
+        var request = new SqlRequest([script])
         {
             AllOrNothing = true,
             TimeLimit = exchange.Parameters.TimeLimit(),

@@ -115,7 +115,8 @@ internal static class StatementParser
         return rows is null ? statement : statement with { ExpectedRowCount = rows };
     }
 
-    private static ReadOnlyMemory<byte> ReadSql(ref Utf8JsonReader reader, ReadOnlyMemory<byte> body)
+    /// <summary>Reads the current string as SQL text, without a copy unless it contains escapes.</summary>
+    internal static ReadOnlyMemory<byte> ReadSql(ref Utf8JsonReader reader, ReadOnlyMemory<byte> body)
     {
         ReadOnlyMemory<byte> sql = ReadText(ref reader, body);
         return sql.Span.Contains((byte)0)
