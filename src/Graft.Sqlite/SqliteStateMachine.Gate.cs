@@ -3,8 +3,6 @@ namespace Graft.Sqlite;
 /// <summary><content>Checks commands before they are appended to the log.</content></summary>
 public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
 {
-    private static TimeSpan MemoryRetryAfter => TimeSpan.FromMilliseconds(250);
-
     bool ISetupGate.IsSetup(ReadOnlyMemory<byte> command) =>
         SqlCommandCodec.PeekKind(command) is SqlCommandKind.Agree or SqlCommandKind.Switch or SqlCommandKind.TimeZone;
 
@@ -16,14 +14,8 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
 
         // Commands from other nodes and native clients have passed no check of this node's heap yet. The command, its
         // effects and its log entry each hold a copy.
-        if (
-            command.Length > HeapLimit.SmallBytesMax
-            && HeapLimit.OfProcess?.HasRoomFor(2L * command.Length, RequestStage.Starting) == false
-        )
-        {
-            throw new OverloadedException(MemoryErrors.Command, MemoryRetryAfter);
-        }
-
+        HeapLimit? heap = command.Length > HeapLimit.SmallBytesMax ? HeapLimit.OfProcess : null;
+        heap?.Admit(2L * command.Length, heldBytes: command.Length, RequestStage.Starting).Dispose();
         return command;
     }
 

@@ -432,9 +432,14 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
 
         // As in rqlite's HTTP API, a full queue blocks clients. A rejected client would send the write to the next
         // node, whose queue is just as full.
-        QueuedWrite write = await queue.AddAsync(request, exchange.BodyBytes, waits, exchange.Timeout, exchange.Aborted)
-            ?? throw new OverloadedException("queue is full", QueuePause);
-        exchange.KeepBodyUntil(write.Done);
+        QueuedWrite write = await queue.AddAsync(
+            request,
+            exchange.Memory.Held,
+            waits,
+            exchange.Timeout,
+            exchange.Aborted
+        ) ?? throw new OverloadedException("queue is full", QueuePause);
+        exchange.Memory.KeepUntil(write.Done);
         SqlAnswer answer = QueuedWrite.Nothing.Answer;
         if (waits)
         {
@@ -469,7 +474,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     {
         int maxBytes = database.RequestBytesMax;
         if (
-            exchange.BodyBytes > maxBytes / BytesPerByte
+            exchange.Memory.Held > maxBytes / BytesPerByte
             && SqlWire.Encode(request).Length is var bytes
             && bytes > maxBytes
         )

@@ -93,11 +93,8 @@ internal sealed class ApiServices : IAsyncDisposable
     internal HranaRelay Relay { get; }
 
     /// <summary>Creates the context of a request, which draws on the shared memory budgets.</summary>
-    internal RequestContext BeginRequest(HttpContext context, QueryParameters parameters, bool isWithinCall = false) =>
-        new(context, parameters, Cluster.Options, _bodies, _responses, _pacer, _gcTrigger)
-        {
-            IsWithinCall = isWithinCall,
-        };
+    internal RequestContext BeginRequest(HttpContext context, QueryParameters parameters) =>
+        new(context, parameters, Cluster.Options, _bodies, _responses, _pacer, _gcTrigger);
 
     internal HranaResources CreateHranaResources(ISqlDatabase database, HranaResources? root) =>
         new(

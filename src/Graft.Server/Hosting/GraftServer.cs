@@ -108,6 +108,9 @@ public sealed partial class GraftServer : IAsyncDisposable
     /// <summary>This node's part of continuous backup; null without an archive.</summary>
     internal NodeArchive? Archive => _archive;
 
+    /// <inheritdoc cref="RequestGate.IsIdle"/>
+    internal bool IsIdle => _gate.IsIdle;
+
     /// <summary>The HTTP routes.</summary>
     internal IReadOnlyList<Route> Routes => _api?.Routes ?? [];
 

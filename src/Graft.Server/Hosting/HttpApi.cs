@@ -199,9 +199,18 @@ internal sealed class HttpApi : IAsyncDisposable
         {
             EnforceReadOnlyConsole(exchange, found);
             exchange.ThrowIfCompressed();
-            await (
-                RequestAudit.AppliesTo(exchange, found) ? _audit.RunAsync(exchange, found, handler) : handler(exchange)
-            );
+            try
+            {
+                await (
+                    RequestAudit.AppliesTo(exchange, found)
+                        ? _audit.RunAsync(exchange, found, handler)
+                        : handler(exchange)
+                );
+            }
+            catch (OutOfMemoryException) when (Failures.CanRespond(context) && IsReading(exchange, found))
+            {
+                throw Failures.OutOfMemoryWithoutEffect();
+            }
         }
         else
         {
@@ -227,6 +236,11 @@ internal sealed class HttpApi : IAsyncDisposable
     private static bool AcceptsHtml(HttpContext context) =>
         context.Request.Headers.Accept.ToString().Contains("text/html", StringComparison.Ordinal);
 
+    // Within a transaction, a query may write.
+    private static bool IsReading(RequestContext exchange, Route route) =>
+        !TransactionApi.IsWithin(exchange)
+        && (IsGet(exchange.Http) || route.PostReads || (route.HasDryRun && exchange.Parameters.Has("dry_run")));
+
     private void EnforceReadOnlyConsole(RequestContext exchange, Route route)
     {
         if (_options.ConsoleMode != ConsoleMode.ReadOnly || !CookieAuthentication.IsOfConsole(exchange.Request))
@@ -234,11 +248,7 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
-        // Within a transaction, a query may write.
-        bool isReading =
-            !TransactionApi.IsWithin(exchange)
-            && (IsGet(exchange.Http) || route.PostReads || (route.HasDryRun && exchange.Parameters.Has("dry_run")));
-        if (!isReading)
+        if (!IsReading(exchange, route))
         {
             throw new RequestRefusedException(
                 StatusCodes.Status403Forbidden,

@@ -48,6 +48,9 @@ internal sealed class RequestGate : IDisposable
     /// <summary>The time since the last request arrived.</summary>
     internal TimeSpan IdleFor => TimeProvider.System.GetElapsedTime(Volatile.Read(ref _enteredAt));
 
+    /// <summary>Whether every request has ended and released its memory.</summary>
+    internal bool IsIdle => Volatile.Read(ref _inside) == 0;
+
     /// <summary>Whether few enough requests are in progress that each can have a dedicated thread.</summary>
     internal bool IsQuiet => Volatile.Read(ref _inside) - CountStreams() <= FewRequests;
 

@@ -84,7 +84,7 @@ internal static class RouteTable
             services.Data,
             services.Administration,
             new OutcomeApi(services.Cluster, services.Database),
-            (context, parameters) => node.BeginRequest(context, parameters, isWithinCall: true)
+            node.BeginRequest
         ).Routes;
 
     // rqlite's API.

@@ -56,7 +56,7 @@ internal sealed class DriverApi(
         try
         {
             ReadOnlyMemory<byte> body = await HranaHttp.AdmitAsync(exchange, logins);
-            using RequestMemoryLease lease = resources.RequestLeaseFor(exchange.Share);
+            RequestMemoryLease lease = exchange.Memory;
             HranaPipeline pipeline = isCursor ? Reader.ReadCursor(body, lease) : Reader.ReadPipeline(body, lease);
             if (!await TryForwardAsync(exchange, body, pipeline))
             {
@@ -84,7 +84,7 @@ internal sealed class DriverApi(
         streams.CountRunning(1);
         try
         {
-            using var request = new DriverRequest(exchange, stream, pipeline, _sessions);
+            using var request = new DriverRequest(exchange, stream, pipeline, _sessions, resources.RequestBytesMax);
             cluster.SetServedBy(exchange);
             await (isCursor ? request.RunCursorAsync() : request.RunPipelineAsync());
             string? next = request.KeepsTransaction ? streams.NewBaton() : null;
@@ -95,9 +95,17 @@ internal sealed class DriverApi(
             await (isKept ? streams.KeepAsync(next!, stream) : stream.DisposeAsync());
             await request.SendAsync();
         }
-        catch (Exception failure) when (!exchange.Response.HasStarted && HranaBatch.IsKnown(failure, exchange.Aborted))
+        catch (OutOfMemoryException) when (Failures.CanRespond(exchange.Http) && pipeline.Key is not { IsUsed: true })
         {
-            // The request has run, so its error must not look like a refusal.
+            throw Failures.OutOfMemoryWithoutEffect();
+        }
+        catch (Exception failure)
+            when (pipeline.Key is { IsUsed: true }
+                && !exchange.Response.HasStarted
+                && HranaBatch.IsKnown(failure, exchange.Aborted)
+            )
+        {
+            // The request may have committed, so its error must not look like a refusal.
             throw new HranaException(DriverErrors.UnknownOutcome, Failures.Text(failure))
             {
                 Status = StatusCodes.Status504GatewayTimeout,

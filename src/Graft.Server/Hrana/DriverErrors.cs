@@ -21,6 +21,7 @@ internal static class DriverErrors
     internal static HranaError Convert(HranaError error, WriteKey key) =>
         error.Cause switch
         {
+            HranaException { Code: "SQLITE_TOOBIG" } => AsSqlError(error, ResultCode.TooBig),
             null or HranaException or RequestRefusedException { Code: not null } => error,
             _ when key.IsSpent || (key.IsUsed && !HadNoEffect(error.Cause)) => error with { Code = UnknownOutcome },
             SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired } => error with

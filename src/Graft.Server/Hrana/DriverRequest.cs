@@ -16,10 +16,19 @@ internal sealed class DriverRequest : IDisposable
     private readonly DriverState _before;
     private readonly PooledBufferWriter _output = new();
     private readonly HranaJsonWriter _writer;
+    private readonly long _repeatedBytesMax;
+    private long _repeatedBytes;
     private HranaError? _error;
 
-    internal DriverRequest(RequestContext exchange, HttpStream stream, HranaPipeline pipeline, DriverSessions sessions)
+    internal DriverRequest(
+        RequestContext exchange,
+        HttpStream stream,
+        HranaPipeline pipeline,
+        DriverSessions sessions,
+        long repeatedBytesMax
+    )
     {
+        _repeatedBytesMax = repeatedBytesMax;
         (_exchange, _stream, _pipeline, _sessions) = (exchange, stream, pipeline, sessions);
         (_connection, _settings) = ((LibsqlConnection)stream.Stream.Connection, stream.Client.Driver!);
         _before = State;
@@ -50,6 +59,7 @@ internal sealed class DriverRequest : IDisposable
             DemandKey();
             for (int at = 0; at < _pipeline.Requests.Count && _error is null; at++)
             {
+                _exchange.Aborted.ThrowIfCancellationRequested();
                 await RespondAsync(_pipeline.Requests[at]);
             }
         }
@@ -223,10 +233,9 @@ internal sealed class DriverRequest : IDisposable
 
     private async ValueTask ExecuteManyAsync(HranaRequest request)
     {
-        if (
-            StatementInfo.Of(request.Text.Sql.GetValueOrDefault().Span).Kind
-            is not (StatementKind.Read or StatementKind.Write)
-        )
+        ReadOnlyMemory<byte> sql = request.Text.Sql.GetValueOrDefault();
+        var scan = StatementScan.Of(sql.Span);
+        if (scan.Info.Kind is not (StatementKind.Read or StatementKind.Write))
         {
             throw new HranaException(
                 HranaException.Malformed,
@@ -234,13 +243,26 @@ internal sealed class DriverRequest : IDisposable
             );
         }
 
+        // Each row becomes a statement, whose text is read again by later stages that have no time limit.
+        _repeatedBytes += (long)sql.Length * request.Steps.Count;
+        if (_repeatedBytes > _repeatedBytesMax)
+        {
+            throw new HranaException(
+                "SQLITE_TOOBIG",
+                $"execute_many counts its SQL once per row, which makes {_repeatedBytes} bytes, but the limit for a "
+                    + $"request is {_repeatedBytesMax}; send fewer rows at a time"
+            );
+        }
+
+        // Without trailing comments or whitespace, the text needn't be split again, so that all rows can share it.
+        string text = SqlStatement.FromUtf8(sql).Split() is [var only] ? only.Sql : "";
         var statements = new List<SqlStatement>(request.Steps.Count);
         HranaError? error = null;
         try
         {
             foreach (HranaStep row in request.Steps)
             {
-                statements.Add(StatementBinder.Bind(row.Statement with { Text = request.Text }, out _));
+                statements.Add(new SqlStatement(text, StatementBinder.Bind(row.Statement, scan)));
             }
         }
         catch (HranaException invalid) when (!_connection.IsAutocommit)

@@ -1,4 +1,5 @@
 using Graft.Sqlite;
+using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
 
@@ -99,7 +100,8 @@ internal sealed record HranaError(string Message, string Code)
                 RequestRefusedException { Code: { } code } => code,
                 _ when Failures.IsOfMissingGroup(failure) => HranaException.NoDatabase,
                 RejectedException { Reason: RejectReason.Unauthorized } => "SQLITE_AUTH",
-                RejectedException { Reason: RejectReason.TooLarge } => "SQLITE_TOOBIG",
+                _ when Failures.StatusOf(failure) == StatusCodes.Status413PayloadTooLarge => "SQLITE_TOOBIG",
+                RejectedException { Reason: RejectReason.Malformed } => "SQLITE_ERROR",
                 RejectedException { Reason: RejectReason.DiskFull } => "SQLITE_FULL",
                 RejectedException or ReadFailedException => "SQLITE_BUSY",
                 UnknownOutcomeException or RequestRefusedException { IsRepetition: true } => "OUTCOME_UNKNOWN",

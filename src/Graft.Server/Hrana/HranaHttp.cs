@@ -95,12 +95,12 @@ internal sealed class HranaHttp(
     {
         using var output = new PooledBufferWriter();
         using var writer = new HranaJsonWriter(output, isSocket: false) { IsSingle = true };
+        HranaRequest? parsed = null;
         try
         {
             ReadOnlyMemory<byte> body = await AdmitAsync(exchange, logins);
             var client = HranaClient.Of(exchange);
-            using RequestMemoryLease lease = resources.RequestLeaseFor(client.Share);
-            HranaRequest request = HranaJsonReader.ReadSingle(body, kind, lease);
+            HranaRequest request = parsed = HranaJsonReader.ReadSingle(body, kind, exchange.Memory);
             if (IdempotencyKey.KeepForWrite(exchange, () => request.MayWrite(hasState: false)))
             {
                 await claims.ClaimAsync(exchange);
@@ -120,6 +120,11 @@ internal sealed class HranaHttp(
         {
             await RefuseAsync(exchange, failure);
         }
+        catch (OutOfMemoryException)
+            when (Failures.CanRespond(exchange.Http) && parsed?.MayWrite(hasState: false) != true)
+        {
+            await RefuseAsync(exchange, Failures.OutOfMemoryWithoutEffect());
+        }
     }
 
     /// <summary>Returns the HTTP status for an error that replaces a whole response.</summary>
@@ -137,13 +142,15 @@ internal sealed class HranaHttp(
     private async Task RunAsync(RequestContext exchange, bool isProtobuf, bool isCursor)
     {
         using var output = new PooledBufferWriter();
+        HranaPipeline? parsed = null;
         try
         {
             ReadOnlyMemory<byte> body = await AdmitAsync(exchange, logins);
             var client = HranaClient.Of(exchange);
-            using RequestMemoryLease lease = resources.RequestLeaseFor(client.Share);
             IHranaReader reader = isProtobuf ? Protobuf : Json;
-            HranaPipeline pipeline = isCursor ? reader.ReadCursor(body, lease) : reader.ReadPipeline(body, lease);
+            HranaPipeline pipeline = parsed = isCursor
+                ? reader.ReadCursor(body, exchange.Memory)
+                : reader.ReadPipeline(body, exchange.Memory);
             bool staysOpen = pipeline.Requests is not [.., { Kind: HranaKind.CloseStream }];
             if (
                 staysOpen
@@ -162,9 +169,7 @@ internal sealed class HranaHttp(
                 ? new HranaProtobufWriter(output, isSocket: false)
                 : new HranaJsonWriter(output, isSocket: false);
             bool hasState = IdempotencyKey.IsIn(exchange) && !IsStateless(pipeline.Baton, client);
-            bool hasKey = IdempotencyKey.KeepForWrite(exchange, () =>
-                pipeline.Requests.Any(each => each.MayWrite(hasState))
-            );
+            bool hasKey = IdempotencyKey.KeepForWrite(exchange, () => pipeline.MayWrite(hasState));
             if (hasKey && !hasState)
             {
                 await claims.ClaimAsync(exchange);
@@ -189,6 +194,11 @@ internal sealed class HranaHttp(
         catch (Exception failure) when (!exchange.Response.HasStarted && HranaBatch.IsKnown(failure, exchange.Aborted))
         {
             await RefuseAsync(exchange, failure);
+        }
+        catch (OutOfMemoryException)
+            when (Failures.CanRespond(exchange.Http) && parsed?.MayWrite(hasState: parsed.Baton is not null) != true)
+        {
+            await RefuseAsync(exchange, Failures.OutOfMemoryWithoutEffect());
         }
     }
 
@@ -425,6 +435,7 @@ internal sealed class HranaHttp(
     {
         using var output = new PooledBufferWriter();
         using var writer = new HranaJsonWriter(output, isSocket: false);
+        failure = Failures.WithKeyOf(exchange.Request, failure);
         writer.WriteError(HranaError.Of(failure));
         exchange.Response.StatusCode = failure is HranaException own ? own.Status : Failures.StatusOf(failure);
         if (exchange.Response.StatusCode == StatusCodes.Status401Unauthorized)

@@ -117,6 +117,9 @@ internal sealed record HranaPipeline(string? Baton, IReadOnlyList<HranaRequest> 
 
     /// <inheritdoc cref="DriverSettings.LockTimeout"/>
     internal TimeSpan? LockTimeout { get; init; }
+
+    /// <inheritdoc cref="HranaRequest.MayWrite"/>
+    internal bool MayWrite(bool hasState) => Requests.Any(each => each.MayWrite(hasState));
 }
 
 /// <summary>A WebSocket message: either a request or a <c>hello</c>, which authenticates.</summary>

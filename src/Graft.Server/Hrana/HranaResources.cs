@@ -65,7 +65,7 @@ internal sealed class HranaResources(
         }
     }
 
-    /// <summary>Creates the memory lease for a request.</summary>
+    /// <summary>Creates the memory lease for a WebSocket message.</summary>
     internal RequestMemoryLease RequestLeaseFor(string share) => new(bodies, share);
 
     /// <summary>Creates the memory lease for a stream's results.</summary>

@@ -60,20 +60,21 @@ internal sealed class HranaSocket(
 
                 await CloseAsync(WebSocketCloseStatus.NormalClosure, "");
             }
-            catch (Exception violation) when (violation is HranaException or RequestRefusedException)
+            catch (Exception violation)
+                when (violation
+                        is HranaException
+                            or RequestRefusedException
+                            or RejectedException { Reason: RejectReason.TooLarge }
+                )
             {
                 // A message that found no memory is no reason to cancel the requests of other streams.
-                await (
-                    violation is RequestRefusedException { Status: 503 }
-                        ? _outstanding.DrainAsync()
-                        : Task.CompletedTask
-                );
+                await (violation is not HranaException ? _outstanding.DrainAsync() : Task.CompletedTask);
                 await CloseAsync(WebSocketCloseStatus.PolicyViolation, violation.Message);
             }
             catch (GraftException unavailable)
             {
-                // This node's copy of the accounts is no longer current. Requests in progress complete before the
-                // socket closes.
+                // The heap is full, or this node's copy of the accounts is no longer current. Requests in progress
+                // complete before the socket closes.
                 await _outstanding.DrainAsync();
                 await CloseAsync(WebSocketCloseStatus.EndpointUnavailable, unavailable.Message);
             }
@@ -168,7 +169,6 @@ internal sealed class HranaSocket(
                 timeout.CancelAfter(PauseMax);
                 piece = await socket.ReceiveAsync(body.GetMemory(ChunkBytes), timeout.Token);
                 body.Advance(piece.Count);
-                lease.Take(isUnauthenticated ? 0 : piece.Count);
                 long maxBytes = isUnauthenticated ? UnauthenticatedLimits.BytesMax : resources.RequestBytesMax;
                 if (body.WrittenCount > maxBytes)
                 {
@@ -178,6 +178,8 @@ internal sealed class HranaSocket(
                         $"the message exceeds the limit of {maxBytes} bytes{suffix}"
                     );
                 }
+
+                lease.Take(isUnauthenticated ? 0 : piece.Count);
             }
 
             if (piece.MessageType != MessageType)

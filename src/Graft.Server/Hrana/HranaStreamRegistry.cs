@@ -271,6 +271,8 @@ internal sealed class HttpStream(HranaResources resources, HranaClient client, P
     /// <summary>Runs a request and writes the response or error.</summary>
     internal async ValueTask RespondAsync(HranaRequest request, HranaWriter writer, CancellationToken cancellation)
     {
+        // A pipeline's requests can each refer to a long stored text, and fail before they reach the database.
+        cancellation.ThrowIfCancellationRequested();
         if (IsClosed)
         {
             writer.WriteError(Closed, 0);

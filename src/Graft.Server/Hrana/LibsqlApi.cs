@@ -59,14 +59,14 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
         using var output = new PooledBufferWriter();
         using var writer = new HranaJsonWriter(output, isSocket: false);
         var client = HranaClient.Of(exchange);
-        using RequestMemoryLease request = resources.RequestLeaseFor(client.Share);
         ResponseMemoryLease response = resources.ResponseLeaseFor(client);
         HranaStep[] steps;
         ISqlConnection connection;
+        HranaRequest batch;
         try
         {
-            steps = Plan(HranaJsonReader.ReadStatements(await exchange.ReadBodyAsync(), request));
-            var batch = new HranaRequest(HranaKind.Batch) { Steps = steps };
+            steps = Plan(HranaJsonReader.ReadStatements(await exchange.ReadBodyAsync(), exchange.Memory));
+            batch = new HranaRequest(HranaKind.Batch) { Steps = steps };
             if (IdempotencyKey.KeepForWrite(exchange, () => batch.MayWrite(hasState: false)))
             {
                 await claims.ClaimAsync(exchange);
@@ -77,8 +77,9 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
         }
         catch (Exception failure) when (HranaBatch.IsKnown(failure, exchange.Aborted))
         {
-            exchange.Response.StatusCode = failure is HranaException own ? own.Status : Failures.StatusOf(failure);
-            writer.WriteStatementError(HranaError.Of(failure));
+            Exception refusal = Failures.WithKeyOf(exchange.Request, failure);
+            exchange.Response.StatusCode = refusal is HranaException own ? own.Status : Failures.StatusOf(refusal);
+            writer.WriteStatementError(HranaError.Of(refusal));
             await exchange.RespondLargeAsync(output, writer.ContentType);
             return;
         }
@@ -101,6 +102,10 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
             }
 
             writer.EndStatements();
+        }
+        catch (OutOfMemoryException) when (!batch.MayWrite(hasState: false))
+        {
+            throw Failures.OutOfMemoryWithoutEffect();
         }
         finally
         {

@@ -17,6 +17,14 @@ internal static class StatementBinder
     {
         ReadOnlyMemory<byte> sql = statement.Text.Sql.GetValueOrDefault();
         scan = StatementScan.Of(sql.Span);
+        return SqlStatement.FromUtf8(sql, Bind(statement, scan));
+    }
+
+    /// <summary>Returns the parameters for a SQL text that has already been scanned.</summary>
+    /// <remarks>The database binds named values by name, and the others in parameter number order.</remarks>
+    /// <exception cref="HranaException">The text isn't one statement, or the arguments don't match it.</exception>
+    internal static SqlParameter[] Bind(HranaStatement statement, StatementScan scan)
+    {
         if (scan.Count != 1)
         {
             throw scan.Count == 0
@@ -28,15 +36,11 @@ internal static class StatementBinder
                 );
         }
 
-        return SqlStatement.FromUtf8(
-            sql,
-            scan.ParameterCount + statement.Positional.Count + statement.Named.Count > 0 ? Bind(statement, scan) : null
-        );
-    }
+        if (scan.ParameterCount + statement.Positional.Count + statement.Named.Count == 0)
+        {
+            return [];
+        }
 
-    // The database binds named values by name, and the others in parameter number order.
-    private static SqlParameter[] Bind(HranaStatement statement, StatementScan scan)
-    {
         if (statement.Positional.Count > scan.ParameterCount)
         {
             throw new HranaException(

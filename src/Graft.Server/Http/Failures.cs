@@ -92,10 +92,22 @@ internal static class Failures
         return HttpText.WriteAsync(context, message);
     }
 
+    /// <summary>Returns whether an error can still replace the response.</summary>
+    internal static bool CanRespond(HttpContext context) =>
+        !context.Response.HasStarted && context.Response.BodyWriter.UnflushedBytes == 0;
+
+    /// <summary>Returns the error for a lack of memory in a request that can't have changed anything.</summary>
+    internal static RequestRefusedException OutOfMemoryWithoutEffect() =>
+        new(
+            StatusCodes.Status413PayloadTooLarge,
+            "the request or its response needs more memory than is available, and nothing was written; send or "
+                + $"select less data at a time, {MemoryErrors.Advice}"
+        );
+
     /// <summary>Reports a lack of memory at an unknown stage of a request, possibly after a write.</summary>
     internal static Task RespondOutOfMemoryAsync(HttpContext context)
     {
-        if (context.Response.HasStarted || context.Response.BodyWriter.UnflushedBytes > 0)
+        if (!CanRespond(context))
         {
             context.Abort();
             return Task.CompletedTask;
@@ -134,6 +146,7 @@ internal static class Failures
         }
 
         EndConnection(context);
+        failure = WithKeyOf(context.Request, failure);
         context.Response.StatusCode =
             IsOfMissingGroup(failure) && headers.ContainsKey(DatabaseSelector.IdHeader)
                 ? StatusCodes.Status410Gone
@@ -150,6 +163,20 @@ internal static class Failures
             ? EventSourceRetry.RespondAsync(context, text)
             : HttpText.WriteAsync(context, text);
     }
+
+    /// <summary>Makes a fence final if the client would repeat its key. Without a key, a retry can succeed.</summary>
+    internal static Exception WithKeyOf(HttpRequest request, Exception failure) =>
+        failure is RejectedException { Reason: RejectReason.Fenced }
+        && request.Headers.ContainsKey(IdempotencyKey.Header)
+            ? new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                $"the request wasn't run, because its {IdempotencyKey.Header} was resolved as rejected; send it with "
+                    + "a new key"
+            )
+            {
+                Code = "KEY_USED",
+            }
+            : failure;
 
     /// <summary>Returns the value of <c>X-Graft-Write</c>.</summary>
     /// <remarks>The log doesn't record the request's response format, so the client passes it to the lookup.</remarks>

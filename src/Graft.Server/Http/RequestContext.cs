@@ -16,15 +16,12 @@ internal sealed class RequestContext(
     GcTrigger? spent
 ) : IDisposable
 {
-    private const int BytesPerValue = 100;
-
     private static readonly string[] Compressions = ["gzip", "x-gzip", "deflate", "compress", "br", "zstd"];
 
     private readonly Lock _ending = new();
     private readonly long _began = TimeProvider.System.GetTimestamp();
-    private long _bodyBytes;
     private long _responseBytes;
-    private IDisposable? _turn;
+    private RequestMemoryLease? _memory;
     private string? _share;
     private ClientConnection? _connection;
     private bool _isAdmitted;
@@ -56,7 +53,13 @@ internal sealed class RequestContext(
             : $"user{Caller.Database} {Caller.Name}";
 
     /// <summary>Whether the response is embedded in a gRPC response, which has its own status for failures.</summary>
-    internal bool IsWithinCall { get; init; }
+    internal bool IsWithinCall => Call is not null;
+
+    /// <summary>The enclosing gRPC call, and the part of its body that is this request's body.</summary>
+    internal (RequestContext Exchange, ReadOnlyMemory<byte> Body)? Call { private get; set; }
+
+    /// <summary>The memory of the body and its parsed values. Use it only after <see cref="Admit"/>.</summary>
+    internal RequestMemoryLease Memory => Call?.Exchange.Memory ?? (_memory ??= new RequestMemoryLease(bodies, Share));
 
     /// <summary>An error that only an authenticated caller may see. <see cref="Admit"/> throws it.</summary>
     internal RequestRefusedException? PendingRefusal { private get; set; }
@@ -79,9 +82,6 @@ internal sealed class RequestContext(
 
     /// <summary>The elapsed time, if the client requested timings.</summary>
     internal TimeSpan? Elapsed => parameters.Has("timings") ? TimeProvider.System.GetElapsedTime(_began) : null;
-
-    /// <summary>The bytes of the request memory budget used so far by the body and its parsed values.</summary>
-    internal long BodyBytes => _bodyBytes;
 
     internal bool WantsLines =>
         parameters.Find("format") == "ndjson"
@@ -154,7 +154,9 @@ internal sealed class RequestContext(
     /// The body is too large or too slow, or the memory budget is exhausted.
     /// </exception>
     internal ValueTask<ReadOnlyMemory<byte>> ReadBodyAsync() =>
-        _isAdmitted ? ReadAuthenticatedBodyAsync() : ReadUnauthenticatedBodyAsync();
+        Call is { } call ? new(call.Body)
+        : _isAdmitted ? ReadAuthenticatedBodyAsync()
+        : ReadUnauthenticatedBodyAsync();
 
     private async ValueTask<ReadOnlyMemory<byte>> ReadUnauthenticatedBodyAsync()
     {
@@ -210,10 +212,7 @@ internal sealed class RequestContext(
                 // A large body reserves its whole length. Otherwise several could each get a part, and all fail.
                 long arrived = body.WrittenCount + read.Buffer.Length;
                 long needed = arrived > LargeBodyBytes ? Math.Max(arrived, Request.ContentLength ?? 0) : arrived;
-                TakeBody(needed - reserved);
-                _bodyBytes += needed - reserved;
-                reserved = needed;
-                if (_bodyBytes > options.RequestBytesMax)
+                if (needed > options.RequestBytesMax)
                 {
                     throw new RequestRefusedException(
                         StatusCodes.Status413PayloadTooLarge,
@@ -221,6 +220,8 @@ internal sealed class RequestContext(
                     );
                 }
 
+                Memory.Take(needed - reserved);
+                reserved = needed;
                 read.Buffer.CopyTo(body.GetMemory((int)read.Buffer.Length).Span);
                 body.Advance((int)read.Buffer.Length);
             }
@@ -233,31 +234,17 @@ internal sealed class RequestContext(
 
             if (read.IsCompleted)
             {
-                // The enclosing call already has a turn for the same data.
-                _turn ??= IsWithinCall ? null : await pacer.WaitAsync(Share, body.WrittenCount, Aborted);
+                await Memory.WaitForTurnAsync(pacer, body.WrittenCount, Aborted);
                 return body.WrittenMemory;
             }
         }
     }
 
-    /// <summary>
-    /// Charges the request for the memory of its parsed values. Two bytes of JSON, such as <c>0,</c>, expand to about a
-    /// hundred bytes.
-    /// </summary>
-    /// <exception cref="RequestRefusedException">The memory budget is exhausted. The client should retry.</exception>
+    /// <summary>Charges the request for the memory of the values in a JSON body.</summary>
+    /// <inheritdoc cref="RequestMemoryLease.Take" path="/exception"/>
     internal ReadOnlyMemory<byte> Reserve(ReadOnlyMemory<byte> body)
     {
-        long bytes = BytesPerValue * ValueCount.In(body.Span);
-        if (bytes > bodies.PerOwnerMax - _bodyBytes)
-        {
-            throw new RequestRefusedException(
-                StatusCodes.Status413PayloadTooLarge,
-                "the request contains too many values to fit in the memory limit; split it into several requests"
-            );
-        }
-
-        TakeBody(bytes);
-        _bodyBytes += bytes;
+        Memory.TakeValues(ValueCount.In(body.Span));
         return body;
     }
 
@@ -287,33 +274,6 @@ internal sealed class RequestContext(
         throw new RequestRefusedException(
             StatusCodes.Status408RequestTimeout,
             $"timed out reading the request body: no data was received for {RequestLimits.BodyPauseMax.TotalSeconds} s"
-        );
-    }
-
-    private void TakeBody(long bytes)
-    {
-        if (!bodies.TryReserve(Share, bytes))
-        {
-            throw new RequestRefusedException(
-                StatusCodes.Status503ServiceUnavailable,
-                "requests in progress are using too much memory; retry later"
-            );
-        }
-    }
-
-    /// <summary>
-    /// Keeps the body's memory reserved until a task completes, even if that is long after the response.
-    /// </summary>
-    internal void KeepBodyUntil(Task end)
-    {
-        long kept = _bodyBytes;
-        _bodyBytes = 0;
-        string share = Share;
-        _ = end.ContinueWith(
-            _ => bodies.Release(share, kept),
-            CancellationToken.None,
-            TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default
         );
     }
 
@@ -414,12 +374,7 @@ internal sealed class RequestContext(
     /// <summary>Releases the memory reserved for the body and the response.</summary>
     public void Dispose()
     {
-        _turn?.Dispose();
-        if (_bodyBytes > 0)
-        {
-            bodies.Release(Share, _bodyBytes);
-        }
-
+        _memory?.Dispose();
         lock (_ending)
         {
             _isDisposed = true;

@@ -16,14 +16,15 @@ internal sealed class BodyBuffer(long? expectedBytes)
     internal ReadOnlyMemory<byte> WrittenMemory => _bytes.AsMemory(0, WrittenCount);
 
     /// <summary>Returns space for at least the given number of bytes.</summary>
-    /// <inheritdoc cref="Reserve" path="/exception"/>
+    /// <inheritdoc cref="HeapLimit.Admit" path="/exception"/>
     internal Memory<byte> GetMemory(int count)
     {
         if (count > _bytes.Length - WrittenCount)
         {
             long doubled = Math.Min(2L * _bytes.Length, Math.Min(expectedBytes ?? long.MaxValue, Array.MaxLength));
             int length = Math.Max(WrittenCount + count, (int)doubled);
-            using (length > SmallBytesMax ? Reserve(HeapLimit.OfProcess, length, RequestStage.Arriving) : default)
+            HeapLimit? heap = length > SmallBytesMax ? HeapLimit.OfProcess : null;
+            using (heap?.Admit(length, heldBytes: _bytes.Length, RequestStage.Arriving))
             {
                 Array.Resize(ref _bytes, length);
             }
@@ -33,21 +34,4 @@ internal sealed class BodyBuffer(long? expectedBytes)
     }
 
     internal void Advance(int count) => WrittenCount += count;
-
-    /// <summary>Reserves memory for a body or its copies.</summary>
-    /// <exception cref="RequestRefusedException">The node has no room. The request has had no effect.</exception>
-    internal static HeapLimit.Reservation Reserve(HeapLimit? heap, long bytes, RequestStage stage)
-    {
-        try
-        {
-            return heap?.Reserve(bytes, stage) ?? default;
-        }
-        catch (InsufficientMemoryException)
-        {
-            throw new RequestRefusedException(
-                503,
-                $"the request needs more memory than is available; send less data at a time, {MemoryErrors.Advice}"
-            );
-        }
-    }
 }

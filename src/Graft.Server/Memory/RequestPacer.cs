@@ -39,7 +39,7 @@ internal sealed class RequestPacer(long bytesMax, TimeProvider time)
     /// <param name="bodyBytes">The length of the complete body.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>The turn, to be disposed when the request ends. Null for a small request, which never waits.</returns>
-    /// <exception cref="RequestRefusedException">The node has no memory for the request.</exception>
+    /// <inheritdoc cref="HeapLimit.Admit" path="/exception"/>
     internal async ValueTask<IDisposable?> WaitAsync(string owner, int bodyBytes, CancellationToken cancellation)
     {
         if (bodyBytes <= SmallBytesMax)
@@ -58,13 +58,13 @@ internal sealed class RequestPacer(long bytesMax, TimeProvider time)
         try
         {
             long later = Math.Min((long)LaterCopiesPerBody * bodyBytes, LaterBytesMax);
-            turn.Later = BodyBuffer.Reserve(Heap, later, RequestStage.Starting);
+            turn.Later = Heap?.Admit(later, heldBytes: bodyBytes, RequestStage.Starting) ?? default;
 
             // The parsed values and the encoded command must fit beside the body.
-            BodyBuffer.Reserve(Heap, 2L * bodyBytes, RequestStage.Starting).Dispose();
+            Heap?.Admit(2L * bodyBytes, heldBytes: bodyBytes + later, RequestStage.Starting).Dispose();
             return turn;
         }
-        catch (RequestRefusedException)
+        catch (RejectedException)
         {
             turn.Dispose();
             throw;

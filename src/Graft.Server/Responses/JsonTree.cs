@@ -10,10 +10,13 @@ internal static class JsonTree
     // A document has 12 bytes of metadata for each token, in a buffer that doubles, and the caller may clone it.
     private const int BytesPerByte = 32;
 
-    /// <summary>Parses a request body within the node's memory budget.</summary>
+    /// <summary>Parses a small request body within the node's memory budget.</summary>
     internal static JsonDocument Parse(ReadOnlyMemory<byte> body)
     {
-        using HeapLimit.Reservation reservation = HeapLimit.ForRequest((long)BytesPerByte * body.Length);
+        using HeapLimit.Reservation reservation = HeapLimit.ForNewRequest(
+            (long)BytesPerByte * body.Length,
+            body.Length
+        );
         return JsonDocument.Parse(body);
     }
 

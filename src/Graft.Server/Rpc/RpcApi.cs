@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Graft.Grpc;
@@ -54,12 +53,13 @@ internal sealed class RpcApi(
     {
         // Retained unknown fields would take many times the memory that was reserved for the request body.
         MessageParser<TRequest> discarding = parser.WithDiscardUnknownFields(true);
+        bool isReading = needs != RequiredPermission.Writing;
         return new Route($"/{service.FullName}/{service.FindMethodByName(method).Name}", needs)
         {
             Selects = DatabaseSelection.Default,
-            Post = exchange => RpcCall.ServeAsync(exchange, discarding, handler),
+            Post = exchange => RpcCall.ServeAsync(exchange, discarding, handler, isReading),
             Keys = KeyHandling.ByHandler,
-            PostReads = needs != RequiredPermission.Writing,
+            PostReads = isReading,
         };
     }
 
@@ -203,7 +203,7 @@ internal sealed class RpcApi(
         string? key
     )
     {
-        DefaultHttpContext context = ContextOf(exchange, body);
+        DefaultHttpContext context = ContextOf(exchange);
         if (key is not null)
         {
             context.Request.Headers[IdempotencyKey.Header] = key;
@@ -215,6 +215,7 @@ internal sealed class RpcApi(
                 ? parameters
                 : string.Create(CultureInfo.InvariantCulture, $"{parameters}&timeout={timeout:0}ms");
         RequestContext inner = begin(context, QueryParameters.Parse(limited));
+        inner.Call = (exchange, body);
 
         // The response stays in memory until the client has read it, so release the memory reservation only then.
         exchange.Response.RegisterForDispose(inner);
@@ -225,16 +226,12 @@ internal sealed class RpcApi(
         return (index, UnsafeByteOperations.UnsafeWrap(((ResponseBody)context.Response.Body).Buffer.WrittenMemory));
     }
 
-    private static DefaultHttpContext ContextOf(RequestContext exchange, ReadOnlyMemory<byte> body)
+    private static DefaultHttpContext ContextOf(RequestContext exchange)
     {
         var context = new DefaultHttpContext { RequestAborted = exchange.Aborted };
         context.Connection.RemoteIpAddress = exchange.Http.Connection.RemoteIpAddress;
         context.Request.Method = HttpMethods.Post;
         context.Request.ContentType = "application/json";
-        context.Request.ContentLength = body.Length;
-        context.Request.Body = MemoryMarshal.TryGetArray(body, out ArraySegment<byte> bytes)
-            ? new MemoryStream(bytes.Array!, bytes.Offset, bytes.Count, writable: false)
-            : new MemoryStream(body.ToArray(), writable: false);
         context.Response.Body = new ResponseBody();
         return context;
     }

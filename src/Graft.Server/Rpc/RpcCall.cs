@@ -38,10 +38,12 @@ internal static class RpcCall
     /// <param name="exchange">The request, whose caller is authenticated and has the route's permission.</param>
     /// <param name="parser">Parses the request message.</param>
     /// <param name="handler">Returns the response message.</param>
+    /// <param name="isReading">Whether the handler changes nothing.</param>
     internal static async Task ServeAsync<TRequest>(
         RequestContext exchange,
         MessageParser<TRequest> parser,
-        Func<RequestContext, TRequest, Task<IMessage>> handler
+        Func<RequestContext, TRequest, Task<IMessage>> handler,
+        bool isReading
     )
         where TRequest : IMessage<TRequest>
     {
@@ -68,7 +70,12 @@ internal static class RpcCall
         }
         catch (OutOfMemoryException) when (!exchange.Response.HasStarted)
         {
-            WriteStatus(exchange.Response, new RpcException(new Status(StatusCode.Unknown, Failures.OutOfMemory)));
+            WriteStatus(
+                exchange.Response,
+                isReading
+                    ? RpcStatuses.Of(Failures.OutOfMemoryWithoutEffect())
+                    : new RpcException(new Status(StatusCode.Unknown, Failures.OutOfMemory))
+            );
         }
         catch (InvalidProtocolBufferException malformed)
         {

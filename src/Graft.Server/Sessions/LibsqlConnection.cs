@@ -195,7 +195,20 @@ internal sealed class LibsqlConnection(
             );
         }
 
-        return [.. statements.Select(ConnectionStatement.Of)];
+        // The rows of a batch have the same text, which is classified only once.
+        var prepared = new ConnectionStatement[statements.Count];
+        for (int at = 0; at < prepared.Length; at++)
+        {
+            prepared[at] =
+                at > 0 && statements[at].HasTextOf(statements[at - 1])
+                    ? prepared[at - 1] with
+                    {
+                        Statement = statements[at],
+                    }
+                    : ConnectionStatement.Of(statements[at]);
+        }
+
+        return prepared;
     }
 
     // Counts the statements to send in one request, which ends before a pragma or transaction control statement. Inside

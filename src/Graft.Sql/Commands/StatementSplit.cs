@@ -12,7 +12,7 @@ internal static class StatementSplit
 
     internal static IReadOnlyList<SqlStatement> Split(SqlStatement text)
     {
-        byte[] sql = Encoding.UTF8.GetBytes(text.Sql);
+        ReadOnlySpan<byte> sql = text.ToUtf8();
         var statements = new List<SqlStatement>();
         SqlParameter[] positional = [.. text.Parameters.Where(static value => value.Name is null)];
         SqlParameter[] named = [.. text.Parameters.Where(static value => value.Name is not null)];
@@ -21,7 +21,7 @@ internal static class StatementSplit
         int length;
         for (int at = 0; at < sql.Length; at += length)
         {
-            length = StatementEnd.Find(sql.AsSpan(at), out bool isEmpty);
+            length = StatementEnd.Find(sql[at..], out bool isEmpty);
             if (isEmpty)
             {
                 continue;
@@ -32,7 +32,7 @@ internal static class StatementSplit
                 return [text];
             }
 
-            byte[] statementSql = sql[at..(at + length)];
+            byte[] statementSql = sql.Slice(at, length).ToArray();
             int count =
                 taken == positional.Length
                     ? 0
@@ -44,7 +44,7 @@ internal static class StatementSplit
             if (bytes > 2 * checkedBytes)
             {
                 checkedBytes = bytes;
-                HeapLimit.ForRequest(2 * bytes).Dispose();
+                HeapLimit.ForNewRequest(2 * bytes, heldBytes: (2L * sql.Length) + (bytes / 2)).Dispose();
             }
 
             statements.Add(statement with { ExpectedRowCount = text.ExpectedRowCount });

@@ -18,6 +18,8 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
     // After a collection that ended in a refusal, new requests cause no other for this multiple of its duration.
     private const int CollectionPauseFactor = 9;
 
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
+
     private readonly Lock _gate = new();
     private long _collectsAt = long.MinValue;
     private long _reserved;
@@ -39,6 +41,11 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
     /// <inheritdoc cref="Reserve" path="/exception"/>
     internal static Reservation ForRequest(long bytes) =>
         bytes > SmallBytesMax && OfProcess is { } limit ? limit.Reserve(bytes) : default;
+
+    /// <summary>Like <see cref="ForRequest"/>, for a request that hasn't run yet.</summary>
+    /// <inheritdoc cref="Admit" path="/exception"/>
+    internal static Reservation ForNewRequest(long bytes, long heldBytes) =>
+        bytes > SmallBytesMax && OfProcess is { } limit ? limit.Admit(bytes, heldBytes, RequestStage.Running) : default;
 
     /// <summary>Reserves memory in code that also applies committed entries.</summary>
     /// <inheritdoc cref="Reserve" path="/exception"/>
@@ -68,6 +75,33 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
 
             Interlocked.Add(ref _reserved, bytes);
             return new Reservation(this, bytes);
+        }
+    }
+
+    /// <summary>Like <see cref="Reserve"/>, but rejects a request that hasn't run yet if there is no room.</summary>
+    /// <param name="bytes">The amount.</param>
+    /// <param name="heldBytes">The memory that the request already occupies.</param>
+    /// <param name="stage">How far the request has come.</param>
+    /// <exception cref="OverloadedException">The request will fit once other requests have ended.</exception>
+    /// <exception cref="RejectedException">The request may not fit even on an idle node.</exception>
+    internal Reservation Admit(long bytes, long heldBytes, RequestStage stage)
+    {
+        const string Refusal = "the request needs more memory than is available, and was not run";
+        try
+        {
+            return Reserve(bytes, stage);
+        }
+        catch (InsufficientMemoryException)
+        {
+            // An idle node's caches also occupy the heap, so waiting frees no more than about half of it.
+            long needed = heldBytes + bytes;
+            throw needed > heapBytes / 2
+                ? new RejectedException(
+                    RejectReason.TooLarge,
+                    $"{Refusal}; split it into smaller requests, or give the node more memory (--memory). It needs "
+                        + $"at least {needed >> 20} MiB, and the limit is about {heapBytes >> 21} MiB"
+                )
+                : new OverloadedException($"{Refusal}; retry when fewer large requests are running", RetryAfter);
         }
     }
 

@@ -3,15 +3,12 @@ namespace Graft.Sqlite;
 /// <summary>The errors for work that didn't fit into this node's memory budget.</summary>
 internal static class MemoryErrors
 {
-    /// <summary>The remedies that apply to every kind of request.</summary>
-    internal const string Advice =
-        "retry when fewer large requests are running, or give the node more memory (--memory)";
+    /// <summary>The remedies for every kind of request. A retry isn't one, because the work may never fit.</summary>
+    internal const string Advice = "run fewer large requests at a time, or give the node more memory (--memory)";
 
     internal const string Load =
         "checking the database needs more memory than is available; drop generated columns and indexes that compute "
         + $"large values, {Advice}";
-
-    internal const string Command = $"The write needs more memory than is available on the leader; {Advice}.";
 
     internal const string Backup = $"the backup needs more memory than is available; {Advice}";
 

@@ -266,6 +266,24 @@ public sealed class DriverApiTests(SecuredServer cluster) : IClassFixture<Secure
         Assert.Equal(count, await _driver.RunAsync(Count));
     }
 
+    [Fact]
+    public async Task The_sql_of_execute_many_counts_once_per_row_toward_the_size_of_the_whole_request()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
+            options.RequestBytesMax = 100_000
+        );
+        TestDriver driver = await TestDriver.OpenAsync(server);
+        await driver.RunAsync("CREATE TABLE t(a)", "BEGIN");
+        string sql = "INSERT INTO t VALUES (1); -- a comment".PadRight(1000);
+        string request =
+            $$"""{"type":"execute_many","sql":"{{sql}}","rows":[{{string.Join(',', Enumerable.Repeat("{}", 60))}}]}""";
+
+        JsonNode response = await driver.SendAsync(null, request, request);
+
+        Assert.Equal(ResultCode.TooBig, (int?)response["results"]![1]!["error"]?["sqlite_code"]);
+        Assert.Equal("60", await driver.RunAsync(Count));
+    }
+
     [Theory]
     [InlineData("INSERT INTO t VALUES (';');| -- two\nINSERT INTO t VALUES (2)")]
     [InlineData("BEGIN; DELETE FROM t; SAVEPOINT a; RELEASE a; END;|DELETE FROM t;|BEGIN; DELETE FROM t;")]

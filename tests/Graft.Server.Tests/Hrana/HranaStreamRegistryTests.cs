@@ -46,6 +46,24 @@ public sealed class HranaStreamRegistryTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_request_is_not_even_examined_after_its_client_has_disconnected()
+    {
+        await using var stream = new HttpStream(_desk, new HranaClient(Caller.Anybody, ("", ""), ""));
+        using var output = new PooledBufferWriter();
+        using var writer = new HranaJsonWriter(output, isSocket: false);
+        writer.BeginPipeline();
+        var unbound = new HranaStatement(new HranaText("SELECT ?"u8.ToArray(), null), [], [], WantsRows: true);
+
+        await Assert.ThrowsAsync<OperationCanceledException>(async () =>
+            await stream.RespondAsync(
+                new HranaRequest(HranaKind.Execute) { Statement = unbound },
+                writer,
+                new CancellationToken(canceled: true)
+            )
+        );
+    }
+
+    [Fact]
     public async Task A_stream_that_is_taken_in_time_stays_open()
     {
         HttpStream stream = _book.Take(await KeepAsync(), Caller.Anybody);

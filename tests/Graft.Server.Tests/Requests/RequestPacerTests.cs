@@ -67,7 +67,7 @@ public sealed class RequestPacerTests
         IDisposable?[] blocked = [await StartAsync(), await StartAsync()];
         _time.MoveToNext().ForEach(static fire => fire());
 
-        await Assert.ThrowsAsync<RequestRefusedException>(StartAsync);
+        await Assert.ThrowsAnyAsync<RejectedException>(StartAsync);
         blocked[0]!.Dispose();
 
         Assert.NotNull(await StartAsync());
