@@ -44,8 +44,9 @@ class Connection:
     """A connection to a Graft cluster, like `sqlite3.Connection`.
 
     `database` is a URL such as `graft://user:password@node1:8080,node2:8080/shop?ca=ca.pem`. The URL's options can
-    also be keyword arguments: `host`, `user`, `password`, `token`, `tls`, `ca`, `cert`, `key` and `failover_timeout`.
-    `timeout` limits a transaction's wait for the write lock, in seconds. `cached_statements` and `uri` are ignored.
+    also be keyword arguments: `host`, `user`, `password`, `token`, `tls`, `ca`, `cert`, `key`, `failover_timeout` and
+    `foreign_keys`. `timeout` limits a transaction's wait for the write lock, in seconds. `cached_statements` and `uri`
+    are ignored.
     """
 
     Warning = sqlite3.Warning
@@ -105,11 +106,7 @@ class Connection:
 
     @isolation_level.setter
     def isolation_level(self, value: str | None) -> None:
-        executor = self._check()
-        level = _parse_isolation_level(value)
-        if level is None and executor.autocommit is None:
-            executor.commit()
-        executor.isolation_level = level
+        self._check().set_isolation_level(_parse_isolation_level(value))
 
     @property
     def autocommit(self) -> bool | int:
@@ -119,11 +116,7 @@ class Connection:
 
     @autocommit.setter
     def autocommit(self, value: bool | int) -> None:
-        executor = self._check()
-        mode = _parse_autocommit(value)
-        if mode:
-            executor.commit()
-        executor.autocommit = mode
+        self._check().set_autocommit(_parse_autocommit(value))
 
     @overload
     def cursor(self) -> Cursor: ...
@@ -149,15 +142,14 @@ class Connection:
 
     def commit(self) -> None:
         """Commits the transaction exactly once, also across a failover."""
-        executor = self._check()
-        if not executor.autocommit:
-            executor.commit()
+        self._check().commit()
 
     def rollback(self) -> None:
-        """Rolls back the transaction. Succeeds even if the cluster is unreachable."""
-        executor = self._check()
-        if not executor.autocommit or executor.has_failed:
-            executor.rollback()
+        """Rolls back the transaction. Succeeds even if the cluster is unreachable.
+
+        Doesn't undo a commit that was interrupted or has an unknown outcome; see `resolve`.
+        """
+        self._check().rollback()
 
     def resolve(self, error: UnknownOutcomeError) -> bool:
         """Returns whether the write or commit that raised `error` succeeded. If not, it never will.
@@ -170,9 +162,8 @@ class Connection:
     def close(self) -> None:
         """Rolls back the open transaction, if any, and closes the connection."""
         if self._executor is None or not self._is_closed:
-            executor = self._check()
+            self._check().close()
             self._is_closed = True
-            executor.close()
 
     def iterdump(self, **options: Any) -> Iterator[str]:
         """Returns the database as SQL. For a consistent dump while others write, call this in a transaction."""

@@ -46,13 +46,14 @@ class Cursor:
         """Runs one statement, with a sequence of values for `?`, or a dict for named parameters."""
         executor = self._begin_statement()
         try:
+            self._is_busy = True
             statement = parse(sql)
             response = executor.execute(statement, bind(statement, parameters))
         finally:
             self._is_busy = False
 
         if statement.keyword is not None:
-            self.lastrowid = executor.last_rowid
+            self.lastrowid = response.rowid
         if statement.is_dml:
             self.rowcount = -1 if response.is_result_lost else response.changes
             self.lastrowid = None if response.is_result_lost else self.lastrowid
@@ -66,6 +67,7 @@ class Cursor:
         """Runs a write for each item of `parameters`. The items are sent in batches."""
         executor = self._begin_statement()
         try:
+            self._is_busy = True
             statement = parse(sql)
             if not statement.writes:
                 raise sqlite3.ProgrammingError("executemany() can only execute DML statements.")
@@ -117,8 +119,8 @@ class Cursor:
         if self._result is None:
             raise StopIteration
         rows, reader = self._result
-        self._is_busy = True
         try:
+            self._is_busy = True
             values = rows.take()
             if values is None:
                 raise StopIteration
@@ -130,7 +132,6 @@ class Cursor:
     def _begin_statement(self) -> Executor:
         executor = self._check()
         self.description, self.rowcount, self._result = None, -1, None
-        self._is_busy = True
         return executor
 
     def _check(self) -> Executor:

@@ -5,6 +5,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import NamedTuple, TypeVar
 
+from ._signals import is_from_handler
+
 ERROR = 1
 BUSY = 5
 FULL = 13
@@ -13,6 +15,7 @@ TOOBIG = 18
 CONSTRAINT = 19
 AUTH = 23
 BUSY_SNAPSHOT = 517
+CONSTRAINT_FOREIGNKEY = 787
 
 # The primary result codes, starting at 1 (https://sqlite.org/rescode.html).
 _PRIMARY = """
@@ -63,8 +66,8 @@ class TransactionLostError(sqlite3.OperationalError):
 class UnknownOutcomeError(sqlite3.DatabaseError):
     """A write or commit may have been applied. `Connection.resolve` finds out once the cluster is available.
 
-    This isn't an `OperationalError`, because applications commonly retry those. If `KeyboardInterrupt` or
-    `SystemExit` interrupts a write, this error is that exception's `__cause__`.
+    This isn't an `OperationalError`, because applications commonly retry those. If an exception of a signal handler,
+    such as `KeyboardInterrupt`, interrupts a write's request, this error is that exception's `__cause__`.
     """
 
     key: Key
@@ -110,6 +113,11 @@ def unknown_outcome(key: Key, reason: object) -> UnknownOutcomeError:
     return with_code(error, ERROR)
 
 
+def is_drivers(error: BaseException) -> bool:
+    """Whether an exception is the driver's report on a call, and not an interruption of the call."""
+    return isinstance(error, sqlite3.Error) and not is_from_handler(error)
+
+
 @contextmanager
 def commit_step(completed: int, count: int, unit: str, *, is_whole_call: bool) -> Iterator[None]:
     """Keeps the advice to retry or resolve one step of a call from being taken as advice for the whole call.
@@ -118,13 +126,18 @@ def commit_step(completed: int, count: int, unit: str, *, is_whole_call: bool) -
     """
     try:
         yield
-    except sqlite3.Error as cause:
+    except BaseException as error:
+        is_own = is_drivers(error)
+        cause = error if is_own else error.__cause__
         if isinstance(cause, UnknownOutcomeError) and not is_whole_call:
             rest = f"the next {count} may have been (pass __cause__ to Connection.resolve()), and no others ran"
-        elif completed and code_of(cause) == BUSY:
+        elif completed and is_own and code_of(error) == BUSY:
             rest = "and the others were not"
         else:
             raise
-        error = PartialWriteError(f"the first {completed} {unit} were committed, {rest}; the next step failed: {cause}")
-        error.completed = completed
-        raise with_code(error, ERROR) from cause
+        message = f"the first {completed} {unit} were committed, {rest}; the next step failed: {cause}"
+        partial = with_code(PartialWriteError(message), ERROR)
+        partial.completed, partial.__cause__ = completed, cause
+        if is_own:
+            raise partial from cause
+        raise error from partial

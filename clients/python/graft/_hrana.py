@@ -1,13 +1,16 @@
 """The messages of Hrana 3 with Graft's additions (docs/reference/driver-protocol.md)."""
 
-import http.client
-import io
 import json
 import sqlite3
+from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import NamedTuple, cast
+from typing import NamedTuple
 
 from ._errors import AUTH, CANTOPEN, ERROR, TOOBIG, sqlite_error
+from ._http import Reply
+from ._signals import is_from_handler
+from ._socket import NetworkError
 from ._spool import Spool
 from ._values import Json, decode
 
@@ -17,6 +20,7 @@ _CODES = {
     "NAMESPACE_NOT_FOUND": CANTOPEN,
     "INVALID_NAMESPACE": CANTOPEN,
     "RESPONSE_TOO_LARGE": TOOBIG,
+    "SQLITE_TOOBIG": TOOBIG,
 }
 
 
@@ -26,6 +30,10 @@ class Request(NamedTuple):
     steps: list[Json]
     is_cursor: bool = False
     """Whether the steps are statements whose rows are streamed."""
+    may_begin: bool = False
+    """Whether a step may begin a transaction."""
+    is_trial: bool = False
+    """Whether to discard the steps' changes to the connection's state."""
 
     @property
     def path(self) -> str:
@@ -87,40 +95,63 @@ def execute(sql: str, arguments: list[Json] | None = None) -> Json:
     return {"type": "execute", "stmt": {"sql": sql, "args": arguments or []}}
 
 
-def read_pipeline(body: http.client.HTTPResponse) -> Response:
-    end = json.loads(body.read())
-    response = Response(end=end)
+def read_pipeline(reply: Reply) -> Response:
+    response = Response()
+    _parse(_read_results, response, b"".join(reply.blocks()))
+    return response
+
+
+def read_cursor(reply: Reply) -> Response:
+    """Reads a cursor to its end, so that the connection is free while the application fetches the rows."""
+    response = Response()
+    for line in reply.lines():
+        _parse(_read_entry, response, line)
+    if response.end is None:
+        raise NetworkError("the response was cut off")
+    return response
+
+
+def read_rejection(reply: Reply) -> Response:
+    """Reads a response with an error status, which can also come from a proxy."""
+    body = b""
+    for block in reply.blocks():
+        if len(body := body + block) >= 4096:
+            break
+    text = body.decode(errors="replace").strip()
+    response = Response({"message": f"HTTP {reply.status} {reply.reason}: {text[:200]}"})
+    with suppress(NetworkError):
+        _parse(_read_error, response, body)
+    return response
+
+
+def _parse(read: Callable[[Response, Json, int], None], response: Response, text: bytes) -> None:
+    try:
+        read(response, json.loads(text.decode()), len(text))
+    except (ValueError, LookupError, AttributeError) as error:
+        if is_from_handler(error):
+            raise
+        raise NetworkError(f"{type(error).__name__}: {error}") from error
+
+
+def _read_results(response: Response, end: Json, size: int) -> None:
+    response.end = end
     if results := end.pop("results"):
         response.fields = results[-1].get("response", {})
         response.error = results[-1].get("error") or response.fields.get("error")
         response.read_result(response.fields.get("result") or {})
-    return response
 
 
-def read_cursor(body: http.client.HTTPResponse) -> Response:
-    """Reads a cursor to its end, so that the connection is free while the application fetches the rows."""
-    response = Response()
-    for line in io.BufferedReader(cast(io.RawIOBase, body), 1 << 16):
-        entry = json.loads(line)
-        match entry.get("type"):
-            case "row":
-                response.rows.add(tuple(map(decode, entry["row"])), len(line))
-            case "step_begin" | "step_end":
-                response.read_result(entry)
-            case "step_error" | "error":
-                response.error = entry["error"]
-            case "end":
-                response.end = entry
-    if response.end is None:
-        raise http.client.HTTPException("the response was cut off")
-    return response
+def _read_entry(response: Response, entry: Json, size: int) -> None:
+    match entry.get("type"):
+        case "row":
+            response.rows.add(tuple(map(decode, entry["row"])), size)
+        case "step_begin" | "step_end":
+            response.read_result(entry)
+        case "step_error" | "error":
+            response.error = entry["error"]
+        case "end":
+            response.end = entry
 
 
-def read_rejection(body: http.client.HTTPResponse) -> Response:
-    """Reads a response with an error status, which can also come from a proxy."""
-    text = body.read(4096).decode(errors="replace").strip()
-    try:
-        error = json.loads(text)
-        return Response({"code": error.get("code"), "message": error.get("message") or error["error"]})
-    except (ValueError, LookupError, AttributeError):
-        return Response({"message": f"HTTP {body.status} {body.reason}: {text[:200]}"})
+def _read_error(response: Response, error: Json, size: int) -> None:
+    response.error = {"code": error.get("code"), "message": error.get("message") or error["error"]}

@@ -1,110 +1,149 @@
-"""An HTTP connection to one node."""
+"""An HTTP/1.1 connection to one node.
 
-import http.client
-import io
-import socket
+`http.client` doesn't fit: its reads can't resume after a timeout, and it discards a signal handler's `ValueError`.
+"""
+
+import re
 import ssl
-from collections.abc import Callable
-from typing import Any, cast
+from collections.abc import Callable, Iterator
 
+from . import _socket
+from ._socket import NODE_TIMEOUT, Address, NetworkError, Socket
 from ._target import Host
 
 # While a response is pending, the node is probed at this interval, in seconds.
 PROBE_INTERVAL = 2.0
 
-# The time in which a working node accepts a connection, or responds to a probe.
-NODE_TIMEOUT = 5.0
+_HEAD_BYTES_MAX = 1 << 16
+_STATUS = re.compile(r"HTTP/1\.(\d) (\d{3}) ?(.*)", re.ASCII)
+_LENGTH = re.compile(r"[0-9]{1,18}")
+_CHUNK_SIZE = re.compile(r"([0-9A-Fa-f]{1,15})\s*(?:;.*)?")
 
-# The slowest upload that is tolerated, in bytes per second.
-_UPLOAD_RATE = 100_000
 
-# Detects a connection that the network has dropped silently while the node itself is reachable.
-_KEEPALIVE = {"TCP_KEEPIDLE": 10, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 3, "TCP_USER_TIMEOUT": 30_000}
+class Reply:
+    """A response (RFC 9112). Its body can be read once."""
+
+    def __init__(self, receive: Callable[[], bytes]) -> None:
+        self._receive = receive
+        self._buffer = b""
+        self._offset = 0
+        self.status = 100
+        while self.status < 200:
+            if not (match := _STATUS.fullmatch(self._read_line())):
+                raise NetworkError("the response isn't HTTP")
+            self.status, self.reason = int(match[2]), match[3]
+            self.headers = self._read_fields()
+            """The names are in lower case."""
+            self.will_close = match[1] == "0" or "close" in self.headers.get("connection", "").lower()
+
+    def blocks(self) -> Iterator[bytes]:
+        """Returns the body as it arrives."""
+        if "chunked" in self.headers.get("transfer-encoding", "").lower():
+            while size := self._read_chunk_size():
+                yield from self._read_exactly(size)
+                self._read_line()
+            self._read_fields()
+        elif (length := self.headers.get("content-length")) is not None:
+            if not _LENGTH.fullmatch(length):
+                raise NetworkError("the response has an invalid length")
+            yield from self._read_exactly(int(length))
+        elif self.status not in (204, 304):
+            self.will_close = True
+            yield self._buffer[self._offset :]
+            yield from iter(self._receive, b"")
+
+    def lines(self) -> Iterator[bytes]:
+        """Returns the body's lines that are complete."""
+        start: list[bytes] = []
+        for block in self.blocks():
+            *lines, rest = block.split(b"\n")
+            if lines:
+                lines[0] = b"".join([*start, lines[0]])
+                start.clear()
+                yield from lines
+            start.append(rest)
+
+    def _read_fields(self) -> dict[str, str]:
+        fields = {}
+        while line := self._read_line():
+            name, _, value = line.partition(":")
+            fields[name.lower()] = value.strip()
+        return fields
+
+    def _read_chunk_size(self) -> int:
+        if not (match := _CHUNK_SIZE.fullmatch(self._read_line())):
+            raise NetworkError("the response has an invalid chunk")
+        return int(match[1], 16)
+
+    def _read_line(self) -> str:
+        while (end := self._buffer.find(b"\n", self._offset)) < 0:
+            if len(self._buffer) - self._offset > _HEAD_BYTES_MAX:
+                raise NetworkError("the response isn't HTTP")
+            self._fill()
+        line, self._offset = self._buffer[self._offset : end], end + 1
+        return line.decode("latin-1").rstrip("\r")
+
+    def _read_exactly(self, size: int) -> Iterator[bytes]:
+        while size:
+            if self._offset == len(self._buffer):
+                self._fill()
+            block = self._buffer[self._offset : self._offset + size]
+            self._offset += len(block)
+            size -= len(block)
+            yield block
+
+    def _fill(self) -> None:
+        if not (data := self._receive()):
+            raise NetworkError("the connection was closed")
+        self._buffer, self._offset = self._buffer[self._offset :] + data, 0
 
 
 class NodeConnection:
-    """Sends one request at a time. Raises `OSError` or `http.client.HTTPException`, after which it must be closed."""
+    """Sends one request at a time. Must be closed after any exception, such as `NetworkError`."""
 
-    def __init__(self, host: Host, tls: ssl.SSLContext | None, address: tuple[str, int] | None = None) -> None:
+    def __init__(self, host: Host, tls: ssl.SSLContext | None, address: Address | None = None) -> None:
         self._host = host
         self._tls = tls
-        self._socket = socket.create_connection(address or host, NODE_TIMEOUT)
-        try:
-            # A name can have several addresses, and a probe must reach this node.
-            self._address = self._socket.getpeername()[:2]
-            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self._socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-            for name, value in _KEEPALIVE.items():
-                if hasattr(socket, name):
-                    self._socket.setsockopt(socket.IPPROTO_TCP, getattr(socket, name), value)
-            if tls:
-                self._socket = tls.wrap_socket(self._socket, server_hostname=host.name)
-        except BaseException:
-            self.close()
-            raise
+        self._socket: Socket = _socket.connect([address] if address else _socket.resolve(*host), tls, host.name)
 
     def close(self) -> None:
-        """Closes the descriptor without a shutdown, so a forked child doesn't affect its parent's connection."""
         self._socket.close()
 
     def is_reusable(self) -> bool:
         """Whether the peer has kept the idle connection open. Otherwise a request would have an unknown outcome."""
-        try:
-            self._socket.settimeout(0)
-            self._socket.recv(1)
-        except OSError as error:
-            return isinstance(error, BlockingIOError | ssl.SSLWantReadError)
-        return False
+        return self._socket.is_idle()
 
-    def post(self, path: str, headers: dict[str, str], body: bytes) -> http.client.HTTPResponse:
+    def post(self, path: str, headers: dict[str, str], body: bytes) -> Reply:
         """Sends a request. The response can take any time, as long as the node responds to probes."""
-        return self._request(f"POST {path}", headers, body, self._probe)
+        self._send(f"POST {path}", headers, body)
+        return Reply(self._receive_while_alive)
 
-    def _request(
-        self, line: str, headers: dict[str, str], body: bytes, on_silence: Callable[[], None] | None
-    ) -> http.client.HTTPResponse:
-        # HTTPConnection would send the headers and the body as two packets, and its reads can't resume after a timeout.
-        fields = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
+    def _send(self, line: str, headers: dict[str, str], body: bytes) -> None:
+        fields = "".join([f"{name}: {value}\r\n" for name, value in headers.items()])
         head = f"{line} HTTP/1.1\r\nHost: {self._host}\r\nContent-Length: {len(body)}\r\n{fields}\r\n"
-        self._socket.settimeout(NODE_TIMEOUT + len(body) / _UPLOAD_RATE)
-        self._socket.sendall(head.encode("latin-1") + body)
-        self._socket.settimeout(PROBE_INTERVAL if on_silence else NODE_TIMEOUT)
-        response = http.client.HTTPResponse(cast(socket.socket, _Reader(self._socket, on_silence)))
-        response.begin()
-        return response
+        self._socket.send(head.encode("latin-1") + body)
+
+    def _receive_while_alive(self) -> bytes:
+        while (data := self._socket.receive(PROBE_INTERVAL)) is None:
+            self._probe()
+        return data
+
+    def _receive_in_time(self) -> bytes:
+        if (data := self._socket.receive(NODE_TIMEOUT)) is None:
+            raise NetworkError("timed out")
+        return data
 
     def _probe(self) -> None:
         try:
-            probe = NodeConnection(self._host, self._tls, self._address)
-        except ConnectionRefusedError:
+            # A name can have several addresses, and a probe must reach this node.
+            probe = NodeConnection(self._host, self._tls, self._socket.address)
+        except NetworkError as error:
             # A node that is stopping closes its port, but still completes its requests.
-            return
+            if isinstance(error.__cause__, ConnectionRefusedError):
+                return
+            raise
         try:
-            probe._request("GET /v3-graft", {}, b"", None).close()
+            probe._send("GET /v3-graft", {}, b"")
+            Reply(probe._receive_in_time)
         finally:
             probe.close()
-
-
-class _Reader(io.RawIOBase):
-    """Reads from a socket, and calls a function instead of failing whenever a read times out."""
-
-    def __init__(self, source: socket.socket, on_silence: Callable[[], None] | None) -> None:
-        self._source = source
-        self._on_silence = on_silence
-
-    def makefile(self, mode: str) -> io.BufferedIOBase:
-        """The only method that `HTTPResponse` calls on its socket."""
-        return io.BufferedReader(self)
-
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: Any) -> int:
-        while True:
-            try:
-                return self._source.recv_into(buffer)
-            except TimeoutError as error:
-                # With an error number, it is the kernel that has given up on the connection.
-                if self._on_silence is None or error.errno is not None:
-                    raise
-            self._on_silence()

@@ -1,21 +1,24 @@
 """Chooses the node for each request, and classifies the failures of nodes."""
 
-import http.client
 import random
 import ssl
 import time
 
 from ._errors import TOOBIG
 from ._hrana import Request, Response, read_cursor, read_pipeline, read_rejection
-from ._http import NodeConnection
+from ._http import NodeConnection, Reply
+from ._socket import NetworkError
 from ._target import Host, Target
 from ._values import Json
 
 _BODY_BYTES_MAX = 96 << 20
-_DATABASE_ID = "X-Graft-Database-Id"
+_DATABASE_ID = "x-graft-database-id"
 
 # For this many seconds, the search for the leader skips a host that has failed or that isn't the leader.
 _SKIP_SECONDS = 30.0
+
+# Forked workers would share the state of the module's generator, and retry in step.
+_random = random.SystemRandom()
 
 # The host that responded last, for each list of hosts. New connections start there.
 _last_hosts: dict[tuple[Host, ...], Host] = {}
@@ -58,7 +61,7 @@ class Retries:
         remaining = self._deadline - time.monotonic()
         if remaining <= 0 or not any(each.is_temporary for each in failures):
             raise UnavailableError("; ".join(map(str, failures)))
-        time.sleep(min(remaining, self._delay * random.uniform(0.5, 1)))
+        time.sleep(min(remaining, self._delay * _random.uniform(0.5, 1)))
         self._delay = min(2 * self._delay, 0.5)
 
 
@@ -99,9 +102,6 @@ class Nodes:
             self._skipped[self._host] = time.monotonic() + _SKIP_SECONDS
             self._move_to(hosts[(hosts.index(self._host) + 1) % len(hosts)])
             raise
-        except BaseException:
-            self.disconnect()
-            raise
         _last_hosts[self._target.hosts] = self._host
         return response
 
@@ -117,50 +117,53 @@ class Nodes:
         self._host = host
 
     def _connect(self) -> NodeConnection:
-        if self._connection is None or not self._connection.is_reusable():
-            self.disconnect()
-            try:
-                self._connection = NodeConnection(self._host, self._target.tls)
-            except ssl.SSLCertVerificationError as error:
+        try:
+            return NodeConnection(self._host, self._target.tls)
+        except NetworkError as error:
+            if isinstance(cause := error.__cause__, ssl.SSLCertVerificationError):
                 advice = "pass the cluster's CA certificate as ca, and use a host name from the node's certificate"
-                raise NodeError(f"{self._host}: {error.verify_message}; {advice}", is_temporary=False) from error
-            except OSError as error:
-                advice = "; check that the node uses TLS" if isinstance(error, ssl.SSLError) else ""
-                # A wrong address shouldn't keep connect() waiting.
-                raise NodeError(f"{self._host}: {error}{advice}", is_temporary=self._has_connected) from error
-        return self._connection
+                raise NodeError(f"{self._host}: {cause.verify_message}; {advice}", is_temporary=False) from error
+            advice = "; check that the node uses TLS" if isinstance(cause, ssl.SSLError) else ""
+            # A wrong address shouldn't keep connect() waiting.
+            raise NodeError(f"{self._host}: {error}{advice}", is_temporary=self._has_connected) from error
 
     def _exchange(self, request: Request, body: bytes) -> Response:
-        connection = self._connect()
+        if self._connection and not self._connection.is_reusable():
+            self.disconnect()
+
+        # The connection is put back only after a whole response, so no interruption can leave one for a later request.
+        connection, self._connection = self._connection or self._connect(), None
         try:
-            with connection.post(request.path, self._headers, body) as reply:
-                if reply.status != 200:
-                    return self._reject(reply)
-                response = read_cursor(reply) if request.is_cursor else read_pipeline(reply)
-        except (OSError, http.client.HTTPException, ValueError, LookupError) as error:
+            reply = connection.post(request.path, self._headers, body)
+            if reply.status != 200:
+                return self._reject(reply)
+            response = read_cursor(reply) if request.is_cursor else read_pipeline(reply)
+            if not reply.will_close:
+                self._connection = connection
+        except NetworkError as error:
             advice = "" if self._has_connected else "; check the port, and the options tls, ca and cert"
             message = f"{self._host}: no valid response ({error}){advice}"
             raise NodeError(message, may_have_run=True, is_temporary=self._has_connected) from error
+        finally:
+            if self._connection is None:
+                connection.close()
 
         self._has_connected = True
-        if database_id := reply.getheader(_DATABASE_ID):
+        if database_id := reply.headers.get(_DATABASE_ID):
             self._headers.setdefault(_DATABASE_ID, database_id)
-        if reply.will_close:
-            self.disconnect()
         if response.code == "UNAVAILABLE":
             raise NodeError(f"{self._host}: {response.message}")
         return response
 
-    def _reject(self, reply: http.client.HTTPResponse) -> Response:
+    def _reject(self, reply: Reply) -> Response:
         response = read_rejection(reply)
-        self.disconnect()
         message = f"{self._host}: {response.message}"
         if reply.status in (404, 405) and response.code != "NAMESPACE_NOT_FOUND":
             message = f"{self._host} isn't a SQLite server of Graft 0.6.0 or later (HTTP {reply.status})"
             raise NodeError(message, is_temporary=self._has_connected)
         if reply.status == 400 and not (response.code or self._has_connected or self._target.tls):
             raise NodeError(f"{message}; if the node uses TLS, add ca=FILE or tls=true", is_temporary=False)
-        is_rejected = response.code == "UNAVAILABLE" or reply.getheader("X-Graft-Outcome") == "rejected"
+        is_rejected = response.code == "UNAVAILABLE" or reply.headers.get("x-graft-outcome") == "rejected"
         if reply.status == 429 or (reply.status == 503 and is_rejected):
             raise NodeError(message)
         if reply.status >= 500:

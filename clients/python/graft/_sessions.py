@@ -5,6 +5,7 @@ import time
 from collections.abc import Hashable
 
 from ._errors import Key
+from ._signals import is_from_handler
 
 # The cluster keeps a session for an hour after its last write. Half of that remains for resolving the write.
 _USE_SECONDS = 30 * 60
@@ -16,11 +17,14 @@ class Session:
     def __init__(self, identifier: str) -> None:
         self._identifier = identifier
         self._number = 0
+        self._process = os.getpid()
         self._expiry = time.monotonic() + _USE_SECONDS
 
     @property
     def is_usable(self) -> bool:
-        return time.monotonic() < self._expiry
+        # The cluster would take the writes of a forked child for repeats of its parent's. No hook can replace this
+        # check, because a program that embeds Python, such as uWSGI, can fork without running the hooks.
+        return self._process == os.getpid() and time.monotonic() < self._expiry
 
     def next_key(self) -> Key:
         self._number += 1
@@ -31,15 +35,14 @@ class Session:
 # pool are atomic without a lock, which a finalizer or a forked child couldn't take safely.
 _idle: dict[Hashable, list[Session]] = {}
 
-if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_idle.clear)
-
 
 def acquire(database: Hashable) -> Session | None:
     try:
         while not (session := _idle[database].pop()).is_usable:
             pass
-    except LookupError:
+    except LookupError as error:
+        if is_from_handler(error):
+            raise
         return None
     return session
 

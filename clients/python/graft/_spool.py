@@ -9,6 +9,7 @@ from collections import deque
 from typing import IO
 
 from ._errors import FULL, sqlite_error
+from ._signals import is_from_handler
 from ._values import Value
 
 # The size of a block of rows, in bytes of their JSON.
@@ -37,6 +38,8 @@ class Spool:
             try:
                 self._write_block()
             except OSError as error:
+                if is_from_handler(error):
+                    raise
                 message = f"can't store a large result in a temporary file; free some space or set TMPDIR: {error}"
                 raise sqlite_error(FULL, message) from error
 
@@ -47,8 +50,9 @@ class Spool:
             if os.getpid() != self._process:
                 raise sqlite3.ProgrammingError("a cursor can't be read in a forked child; execute the query again")
             self._file.seek(self._offset)
+            self._head = pickle.loads(self._file.read(self._blocks[0]))
             self._offset += self._blocks[0]
-            self._head = pickle.loads(self._file.read(self._blocks.popleft()))
+            del self._blocks[0]
             if not self._blocks:
                 self._file.close()
         rows = self._head or self._tail

@@ -45,6 +45,10 @@ class Statement:
         return self.keyword in _DML
 
     @property
+    def may_begin(self) -> bool:
+        return self.keyword in ("BEGIN", "SAVEPOINT")
+
+    @property
     def may_commit(self) -> bool:
         return self.keyword in _COMMITS
 

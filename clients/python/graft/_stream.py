@@ -5,15 +5,19 @@ import os
 import sqlite3
 from collections.abc import Hashable
 from contextlib import suppress
+from dataclasses import dataclass
 
 from . import _sessions
 from ._errors import (
+    AUTH,
     BUSY,
     CANTOPEN,
     CONSTRAINT,
+    CONSTRAINT_FOREIGNKEY,
     TOOBIG,
     Key,
     UnknownOutcomeError,
+    is_drivers,
     sqlite_error,
     transaction_lost,
     unknown_outcome,
@@ -24,8 +28,18 @@ from ._target import Target
 from ._values import Json
 
 
+@dataclass
+class _Attempt:
+    """A request that isn't complete. It is recorded in advance, because an exception can interrupt any line."""
+
+    was_open: bool
+    """Whether the request continues a transaction."""
+    key: Key | None = None
+    """The key under which the request may have committed."""
+
+
 class Stream:
-    """A Hrana stream. Not thread-safe.
+    """A Hrana stream. Not thread-safe or reentrant. Call `recover` before each use.
 
     Outside a transaction, the driver holds all of the stream's state, so any node can continue it at any time. A
     transaction lives on one node, and is continued with a single-use baton.
@@ -47,11 +61,14 @@ class Stream:
         self._unknown_commit: Key | None = None
         # The last request's key, if its outcome is unknown. Resolving it also yields its changes to the state.
         self._unknown_request: Key | None = None
+        self._attempt: _Attempt | None = None
+        self._may_begin = target.foreign_keys
 
     def __del__(self) -> None:
         # An abandoned transaction would keep the write lock for seconds. In a reference cycle, another finalizer may
         # still use the connection, so it must see that its transaction is gone.
         with suppress(Exception):
+            self.recover()
             was_open = self.in_transaction
             self._release()
             if was_open:
@@ -71,8 +88,9 @@ class Stream:
 
     def open(self) -> None:
         """Checks that a node is reachable, and that it accepts the credentials and the database."""
+        steps = [] if self._target.foreign_keys else [execute("PRAGMA foreign_keys=OFF")]
         try:
-            response = self._call(Request([]), {})
+            response = self._call(Request(steps), {})
         except UnavailableError as error:
             raise sqlite_error(CANTOPEN, f"unable to open database: {error}") from None
         if response.error:
@@ -83,29 +101,78 @@ class Stream:
         self._release()
         self._fail(sqlite3.ProgrammingError("Cannot operate on a closed database."))
 
+    def recover(self) -> None:
+        """Gives up what belongs to the parent of a forked process, or to a request that was interrupted."""
+        if self._process != os.getpid():
+            self._nodes.disconnect()
+            if self.in_transaction:
+                message = "the transaction belongs to the parent of this forked process; call rollback() to leave it"
+                self._fail(sqlite3.ProgrammingError(message))
+            self._baton = self._attempt = None
+            self._process = os.getpid()
+        if self._attempt:
+            self._abandon(self._attempt, "its last request was interrupted")
+
     def run(self, request: Request, *, may_commit: bool) -> Response:
         """Runs a request exactly once, and raises the error of its failed step, if any."""
-        self._leave_parent()
         if self._failure:
             raise copy.copy(self._failure)
 
-        was_open = self._baton is not None
-        self._unknown_request = None
+        attempt = _Attempt(was_open=self._baton is not None)
         try:
-            response = self._run(request, may_commit)
+            self._attempt, self._unknown_request = attempt, None
+            result = self._complete(request, attempt, may_commit)
+            self._attempt = None
+        except BaseException as error:
+            self._abandon(attempt, repr(error))
+            if attempt.key is None or (isinstance(error, UnknownOutcomeError) and error.key == attempt.key):
+                raise
+            unknown = unknown_outcome(attempt.key, repr(error))
+            if is_drivers(error):
+                raise unknown from error
+            unknown.__cause__ = error.__cause__
+            raise error from unknown
+        if isinstance(result, Response):
+            return result
+        raise copy.copy(result)
+
+    def rollback(self) -> None:
+        """Ends the transaction. If the node is unreachable, it rolls back by itself when the stream expires."""
+        baton = self._baton
+        self._baton = self._failure = self._unknown_commit = None
+        if baton is not None:
+            with suppress(NodeError):
+                response = self._nodes.send(Request([execute("ROLLBACK")]), {"baton": baton})
+                if not response.error:
+                    self._accept(response)
+
+    def resolve(self, key: Key) -> bool:
+        """Returns whether a write succeeded. If it was this stream's last commit, also ends that transaction."""
+        response = self._look_up(key)
+        if key == self._unknown_commit:
+            self.rollback()
+        if response and key == self._unknown_request:
+            self._accept(response)
+        return response is not None and not response.error
+
+    def _complete(self, request: Request, attempt: _Attempt, may_commit: bool) -> Response | sqlite3.Error:
+        """Returns the request's definite outcome, and updates the stream accordingly."""
+        was_open = attempt.was_open
+        try:
+            if request.may_begin and not self._may_begin:
+                self._permit_transactions()
+            response = self._run(request, attempt, may_commit)
         except UnavailableError as error:
             if was_open:
-                raise self._fail(transaction_lost(error)) from None
-            raise sqlite_error(BUSY, f"the cluster is unavailable, and nothing was applied: {error}") from None
-        except BaseException as error:
-            # The request may have run, for example after KeyboardInterrupt, so the transaction must not continue.
-            if was_open and not self._failure:
-                self._fail(transaction_lost(repr(error)))
-            raise
+                return self._fail(transaction_lost(error))
+            return sqlite_error(BUSY, f"the cluster is unavailable, and nothing was applied: {error}")
 
-        self._accept(response)
+        if not request.is_trial:
+            self._accept(response)
         if not response.error:
             return response
+        if not self._target.foreign_keys:
+            _name_foreign_keys_option(response, response.error)
 
         # As in SQLite, a statement such as INSERT OR ROLLBACK ends the transaction by design.
         is_intended = not may_commit and response.sqlite_code & 0xFF == CONSTRAINT
@@ -120,35 +187,37 @@ class Stream:
             if was_open or may_commit:
                 self._fail(lost)
             if response.sqlite_code & 0xFF == BUSY:
-                raise lost
-        raise response.exception()
+                return lost
+        return response.exception()
 
-    def rollback(self) -> None:
-        """Ends the transaction. If the node is unreachable, it rolls back by itself when the stream expires."""
-        self._leave_parent()
-        baton = self._baton
-        self._baton = self._failure = self._unknown_commit = None
-        if baton is not None:
-            with suppress(NodeError):
-                response = self._nodes.send(Request([execute("ROLLBACK")]), {"baton": baton})
-                if not response.error:
-                    self._accept(response)
+    def _permit_transactions(self) -> None:
+        """Turns foreign keys on if the account can't write, because the server would refuse its transactions."""
+        self._session = self._session or _sessions.acquire(self._database)
+        # Without a key the statement never runs, and the error shows whether the account could write.
+        probe = Request([execute("DELETE FROM sqlite_master WHERE 0")])
+        if not self._session and self._call(probe, {}).sqlite_code == AUTH:
+            self._accept(self._call(Request([execute("PRAGMA foreign_keys=ON")]), {"state": self._state}))
+        self._may_begin = True
 
-    def resolve(self, key: Key) -> bool:
-        """Returns whether a write succeeded. If it was this stream's last commit, also ends that transaction."""
-        self._leave_parent()
-        response = self._look_up(key)
-        if key == self._unknown_commit:
-            self.rollback()
-        if response and key == self._unknown_request:
-            self._accept(response)
-        return response is not None and not response.error
+    def _abandon(self, attempt: _Attempt, reason: str) -> None:
+        """Ends a request that may have run. Its transaction must not continue."""
+        if attempt.key:
+            # The session's next write would discard this one's result.
+            self._session, self._unknown_request = None, attempt.key
+            if attempt.was_open or self._baton:
+                # Later statements must not raise this key again, or they would resolve to the outcome of this commit.
+                message = "the call didn't run, because the last commit has an unknown outcome; resolve() it first"
+                self._fail(sqlite3.ProgrammingError(f"{message}, or call rollback()"))
+                self._unknown_commit = attempt.key
+        elif attempt.was_open:
+            self._fail(transaction_lost(reason))
+        self._attempt = None
 
     def _release(self) -> None:
         self.rollback()
         self._nodes.disconnect()
         session, self._session = self._session, None
-        if session:
+        if session and session.is_usable:
             _sessions.release(self._database, session)
 
     def _look_up(self, key: Key) -> Response | None:
@@ -165,13 +234,16 @@ class Stream:
             case _:
                 raise unknown_outcome(key, response.fields.get("message") or response.message)
 
-    def _run(self, request: Request, needs_key: bool) -> Response:
+    def _run(self, request: Request, attempt: _Attempt, needs_key: bool) -> Response:
         retries = Retries(self._target)
         while True:
             fields: Json = {"baton": self._baton} if self._baton else {"state": self._state}
             fields["lock_timeout_ms"] = self._lock_timeout_ms
             try:
-                response = self._send_write(request, fields) if needs_key else self._nodes.send(request, fields)
+                if needs_key:
+                    response = self._send_write(request, fields, attempt)
+                else:
+                    response = self._nodes.send(request, fields)
             except NodeError as error:
                 # If the request has run after all, its baton is used up, and the next node reports STREAM_EXPIRED.
                 retries.wait(error)
@@ -187,33 +259,22 @@ class Stream:
             else:
                 return response
 
-    def _send_write(self, request: Request, fields: Json) -> Response:
+    def _send_write(self, request: Request, fields: Json, attempt: _Attempt) -> Response:
         """Sends a request with a new key. Raises `NodeError` only if the request had no effect and never will."""
         session = self._take_session()
         if isinstance(session, Response):
             # An account that can't write has no session, but its transactions can still end.
             return Response(session.error) if session.error else self._nodes.send(request, fields)
 
-        # The session is kept only if the outcome is known, because its next write would discard this one's result.
-        key = session.next_key()
+        self._session = session
+        attempt.key = session.next_key()
         try:
-            response = self._send_with_key(request, fields, key)
+            response = self._send_with_key(request, fields, attempt.key)
         except (NodeError, UnavailableError):
-            self._session = session
+            attempt.key = None
             raise
-        except BaseException as error:
-            self._unknown_request = key
-            if self._baton:
-                # Later statements must not raise this key again, or they would resolve to the outcome of this commit.
-                message = "the call didn't run, because the last commit has an unknown outcome; resolve() it first"
-                self._fail(sqlite3.ProgrammingError(f"{message}, or call rollback()"))
-                self._unknown_commit = key
-            if isinstance(error, UnknownOutcomeError):
-                raise
-            if isinstance(error, Exception):
-                raise unknown_outcome(key, repr(error)) from error
-            raise error from unknown_outcome(key, repr(error))
-        self._session = None if response.code == "SESSION_EXPIRED" else session
+        if response.code == "SESSION_EXPIRED":
+            self._session = attempt.key = None
         return response
 
     def _send_with_key(self, request: Request, fields: Json, key: Key) -> Response:
@@ -277,13 +338,17 @@ class Stream:
         self._failure = copy.copy(failure)
         return failure
 
-    def _leave_parent(self) -> None:
-        """In a forked child, gives up the socket, the session and the transaction, which belong to the parent."""
-        if self._process != os.getpid():
-            self._process = os.getpid()
-            self._nodes.disconnect()
-            self._session = None
-            if self.in_transaction:
-                message = "the transaction belongs to the parent of this forked process; call rollback() to leave it"
-                self._baton = None
-                self._fail(sqlite3.ProgrammingError(message))
+
+def _name_foreign_keys_option(response: Response, error: Json) -> None:
+    """Explains the errors that a connection gets only while its foreign keys are off."""
+    # SQLite's own message stays as it is. It means that the application has turned foreign keys on.
+    if response.sqlite_code == CONSTRAINT_FOREIGNKEY and response.message != "FOREIGN KEY constraint failed":
+        error["message"] += (
+            "; Graft checks foreign keys at each commit, even while they are off. "
+            "To turn them on, with actions such as ON DELETE CASCADE, add foreign_keys=on to the URL"
+        )
+    elif response.sqlite_code == AUTH and "for all tables" in response.message:
+        error["message"] += (
+            "; so do writes while foreign keys are off. "
+            "If the account may write only some tables, add foreign_keys=on to the URL"
+        )

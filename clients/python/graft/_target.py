@@ -9,12 +9,13 @@ from typing import Any, NamedTuple
 from urllib.parse import parse_qsl, unquote
 
 from ._errors import CANTOPEN, sqlite_error
+from ._signals import is_from_handler
 
 _FORMAT = "graft://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?OPTION=VALUE&...]"
 _URL = re.compile(r"graft://(?:([^:/?]*)(?::([^/?]*))?@)?([^/?@]*)(?:/([^?]*))?(?:\?(.*))?", re.DOTALL)
 _HOST = re.compile(r"(?:\[([0-9A-Fa-f:.]+)\]|([\w-]{1,63}(?:\.[\w-]{1,63})*\.?))(?::(\d{1,5}))?", re.ASCII)
-_OPTIONS = ("host", "user", "password", "token", "tls", "ca", "cert", "key", "failover_timeout")
-_BOOLEANS = {"true": True, "1": True, "false": False, "0": False}
+_OPTIONS = ("host", "user", "password", "token", "tls", "ca", "cert", "key", "failover_timeout", "foreign_keys")
+_BOOLEANS = {"on": True, "true": True, "1": True, "off": False, "false": False, "0": False}
 
 
 class Host(NamedTuple):
@@ -33,6 +34,7 @@ class Target:
     database: str | None
     authorization: str | None = field(repr=False)
     failover_timeout: float
+    foreign_keys: bool = field(compare=False)
     tls: ssl.SSLContext | None = field(compare=False)
 
 
@@ -66,14 +68,19 @@ def parse(url: object, overrides: dict[str, Any]) -> Target:
 
     # An empty variable in f"graft://host/{tenant}" must not select the default database.
     database = None if match[4] is None else unquote(path)
+    if database == "":
+        raise _invalid("the database name after '/' is empty; name a database, or omit '/' for the default one")
     if database is not None and not re.fullmatch(r"[\w.-]+", database, re.ASCII):
-        raise _invalid("the database name must consist of letters, digits, '_', '-' and '.'; omit '/' for the default")
+        raise _invalid("the database name must consist of letters, digits, '_', '-' and '.'")
+    if (foreign_keys := _BOOLEANS.get(str(options.get("foreign_keys", False)).lower())) is None:
+        raise _invalid("foreign_keys must be on or off")
 
     return Target(
         _parse_hosts(options.get("host") or ",".join(hosts)),
         database,
         _authorization(options["user"], options["password"], options.get("token")),
         _parse_timeout(options.get("failover_timeout", 30)),
+        foreign_keys,
         _create_tls_context(options),
     )
 
@@ -99,8 +106,9 @@ def _parse_timeout(value: str | float) -> float:
     try:
         if float(value) >= 0:
             return float(value)
-    except ValueError:
-        pass
+    except ValueError as error:
+        if is_from_handler(error):
+            raise
     raise _invalid("failover_timeout must be a non-negative number of seconds")
 
 
@@ -134,5 +142,7 @@ def _create_tls_context(options: dict[str, Any]) -> ssl.SSLContext | None:
         if "cert" in files:
             context.load_cert_chain(files["cert"], files.get("key"))
     except OSError as error:
+        if is_from_handler(error):
+            raise
         raise _invalid(f"can't load {' or '.join(map(str, files.values()))}: {error}") from error
     return context

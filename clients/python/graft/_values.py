@@ -5,6 +5,7 @@ import math
 import sqlite3
 from typing import Any, TypeAlias
 
+from ._signals import is_from_handler
 from ._statement import Statement
 
 Json: TypeAlias = dict[str, Any]
@@ -57,7 +58,9 @@ def _look_up(parameters: dict[str, object], name: str | None, number: int) -> ob
         )
     try:
         return parameters[name[1:]]
-    except LookupError:
+    except LookupError as error:
+        if is_from_handler(error):
+            raise
         raise sqlite3.ProgrammingError(f"You did not supply a value for binding parameter {name}.") from None
 
 
@@ -83,7 +86,9 @@ def _encode(value: Any, number: int) -> Json:
 
     try:
         blob = memoryview(value)
-    except TypeError:
+    except TypeError as error:
+        if is_from_handler(error):
+            raise
         message = f"Error binding parameter {number}: type '{type(value).__name__}' is not supported"
         raise sqlite3.ProgrammingError(message) from None
     return {"type": "blob", "base64": base64.b64encode(blob).decode()}

@@ -66,12 +66,22 @@ class GraftDialect(SQLiteDialect_pysqlite):
 
     def set_isolation_level(self, dbapi_connection: Any, level: str) -> None:
         """Transactions are always serializable, which also satisfies READ UNCOMMITTED."""
+        driver = dbapi_connection
         if level == "AUTOCOMMIT":
-            dbapi_connection.isolation_level = None
+            # The driver ignores isolation_level while autocommit is False.
+            vars(driver).setdefault("sqlalchemy_control", (driver.autocommit, driver.isolation_level))
+            driver.autocommit = graft.LEGACY_TRANSACTION_CONTROL if driver.autocommit is False else driver.autocommit
+            driver.isolation_level = None
             return
-        dbapi_connection.sqlalchemy_isolation_level = level
-        if dbapi_connection.isolation_level is None:
-            dbapi_connection.isolation_level = ""
+        driver.sqlalchemy_isolation_level = level
+        autocommit, begin = vars(driver).pop("sqlalchemy_control", (driver.autocommit, driver.isolation_level))
+        driver.isolation_level = begin or ""
+        if autocommit is False:
+            driver.autocommit = False
+
+    def detect_autocommit_setting(self, dbapi_conn: Any) -> bool:
+        mode = dbapi_conn.autocommit
+        return mode if isinstance(mode, bool) else dbapi_conn.isolation_level is None
 
     def do_savepoint(self, connection: Connection, name: str) -> None:
         # The driver begins a transaction only before a write. A savepoint outside one would commit when it is released.
@@ -84,7 +94,7 @@ class GraftDialect(SQLiteDialect_pysqlite):
         # SQLAlchemy assumes that a failed commit ends the transaction, and would return it to the pool unfinished.
         try:
             dbapi_connection.commit()
-        except graft.Error:
+        except Exception:
             dbapi_connection.rollback()
             raise
 

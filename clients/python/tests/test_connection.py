@@ -1,12 +1,16 @@
 """The behavior that has no counterpart in `sqlite3`, or whose counterpart depends on the version of Python."""
 
+import ctypes
 import gc
 import os
 import pickle
+import signal
 import sqlite3
 import sys
 import tempfile
+import threading
 import tracemalloc
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -38,6 +42,33 @@ def test_the_module_names_the_servers_version_of_sqlite(db: graft.Connection) ->
 def test_a_callback_in_sql_is_refused_with_an_alternative(db: graft.Connection) -> None:
     with pytest.raises(sqlite3.NotSupportedError, match="extension"):
         db.create_function("twice", 1, lambda n: 2 * n)
+
+
+def test_the_check_of_foreign_keys_names_the_option_that_turns_them_on(db: graft.Connection, url: str) -> None:
+    db.executescript("""
+        CREATE TABLE child(id REFERENCES t ON DELETE CASCADE);
+        INSERT INTO t VALUES (1, 1); INSERT INTO child VALUES (1)
+    """)
+
+    with pytest.raises(sqlite3.IntegrityError, match="foreign_keys=on"), db:
+        db.execute("DELETE FROM t")
+    with pytest.raises(sqlite3.IntegrityError, match="foreign_keys=on"):
+        db.executescript("DELETE FROM t; INSERT INTO t VALUES (2, 2)")
+    assert db.execute("SELECT * FROM t").fetchall() == [(1, 1)]
+    with closing(graft.connect(f"{url}&foreign_keys=on")) as enforcing, enforcing:
+        enforcing.execute("DELETE FROM t")
+
+    assert db.execute("SELECT * FROM child").fetchall() == []
+
+
+def test_a_dump_loads_although_a_child_table_precedes_its_parent(db: graft.Connection) -> None:
+    db.executescript("CREATE TABLE child(id REFERENCES t); INSERT INTO t VALUES (1, 1); INSERT INTO child VALUES (1)")
+    dump = list(db.iterdump())
+    db.executescript("DROP TABLE child; DROP TABLE t")
+
+    db.executescript("\n".join(dump))
+
+    assert list(db.iterdump()) == dump
 
 
 def test_a_large_result_needs_little_memory_and_allows_writes_between_its_rows(db: graft.Connection) -> None:
@@ -78,6 +109,13 @@ def test_executemany_sends_batches(proxied: graft.Connection, proxy: Proxy, leve
 
     assert cursor.rowcount == 2500
     assert sum("INSERT" in request for request in proxy.requests) == 3
+
+
+def test_executemany_sends_fewer_rows_of_a_long_statement(proxied: graft.Connection, proxy: Proxy) -> None:
+    cursor = proxied.executemany(f"INSERT INTO t(n) /* {'x' * (1 << 20)} */ VALUES (?)", [[1]] * 9)
+
+    assert cursor.rowcount == 9
+    assert sum("INSERT" in request for request in proxy.requests) == 2
 
 
 def test_timeout_limits_the_wait_for_the_write_lock(db: graft.Connection, node: Cluster, database: str) -> None:
@@ -121,6 +159,70 @@ def test_threads_need_permission_to_share_a_connection(db: graft.Connection, url
     assert isinstance(refusal, sqlite3.ProgrammingError)
 
 
+def run_in_child(action: Callable[[], object], fork: Callable[[], int] | None = None) -> None:
+    """By default, forks as uWSGI does, without the hooks of `os.register_at_fork`."""
+    if (child := (fork or ctypes.PyDLL(None).fork)()) == 0:
+        status = 1
+        try:
+            action()
+            status = 0
+        finally:
+            os._exit(status)
+    assert os.waitpid(child, 0)[1] == 0
+
+
+def test_forked_workers_do_not_share_the_session_of_a_closed_connection(db: graft.Connection, url: str) -> None:
+    def insert() -> None:
+        with closing(graft.connect(url)) as connection, connection:
+            connection.execute("INSERT INTO t(n) VALUES (?)", [os.getpid()])
+
+    insert()
+    for _ in range(3):
+        run_in_child(insert)
+    insert()
+
+    assert db.execute("SELECT count(*), count(DISTINCT n) FROM t").fetchone() == (5, 4)
+
+
+def test_a_forked_child_does_not_wait_for_a_thread_of_its_parent(db: graft.Connection, url: str) -> None:
+    has_started, may_finish = threading.Event(), threading.Event()
+
+    def pause(sql: str) -> None:
+        if "parent" in sql:
+            has_started.set()
+            may_finish.wait(HANG_LIMIT)
+
+    def insert_in_child() -> None:
+        signal.signal(signal.SIGALRM, signal.SIG_DFL)
+        signal.alarm(int(HANG_LIMIT))
+        shared.execute("INSERT INTO t(n) VALUES ('child')")
+
+    with closing(graft.connect(url, isolation_level=None, check_same_thread=False)) as shared:
+        shared.set_trace_callback(pause)
+        with ThreadPoolExecutor(1) as threads:
+            threads.submit(shared.execute, "INSERT INTO t(n) VALUES ('parent')")
+            has_started.wait(HANG_LIMIT)
+            try:
+                # The interpreter itself needs its hooks if another thread is active.
+                run_in_child(insert_in_child, os.fork)
+            finally:
+                may_finish.set()
+
+    assert db.execute("SELECT n FROM t").fetchall() == [("child",), ("parent",)]
+
+
+def test_a_forked_child_does_not_send_its_parents_batch(db: graft.Connection) -> None:
+    def rows() -> Iterator[list[int]]:
+        yield [1]
+        run_in_child(lambda: db.execute("SELECT 1"))
+        yield [2]
+
+    db.isolation_level = None
+    db.executemany("INSERT INTO t(n) VALUES (?)", rows())
+
+    assert db.execute("SELECT n FROM t").fetchall() == [(1,), (2,)]
+
+
 @pytest.mark.parametrize("in_transaction", [False, True])
 def test_a_forked_child_leaves_its_parents_connection_alone(db: graft.Connection, in_transaction: bool) -> None:
     with db:
@@ -128,22 +230,18 @@ def test_a_forked_child_leaves_its_parents_connection_alone(db: graft.Connection
     cursor = db.execute(LARGE, [300])
     db.execute("INSERT INTO t(n) VALUES ('parent')" if in_transaction else "SELECT 1")
 
-    if (child := os.fork()) == 0:
-        status = 1
-        try:
+    def use_inherited_objects() -> None:
+        with pytest.raises(sqlite3.ProgrammingError, match="forked"):
+            cursor.fetchall()
+        if in_transaction:
             with pytest.raises(sqlite3.ProgrammingError, match="forked"):
-                cursor.fetchall()
-            if in_transaction:
-                with pytest.raises(sqlite3.ProgrammingError, match="forked"):
-                    db.commit()
-            else:
-                with db:
-                    db.execute("INSERT INTO t(n) VALUES ('child')")
-            db.close()
-            status = 0
-        finally:
-            os._exit(status)
-    assert os.waitpid(child, 0)[1] == 0
+                db.commit()
+        else:
+            with db:
+                db.execute("INSERT INTO t(n) VALUES ('child')")
+        db.close()
+
+    run_in_child(use_inherited_objects)
 
     with db:
         db.execute("INSERT INTO t(n) VALUES ('after')")
@@ -227,7 +325,9 @@ def test_a_connection_never_continues_in_a_new_database_of_the_same_name(
         ("graft://{host},", {}, "hosts must"),
         ("graft://127.0.0.1:70000", {}, "hosts must"),
         ("graft://app:hunter2/x@{host}", {}, "database name"),
-        ("graft://{host}/", {}, "database name"),
+        ("graft://{host}/", {}, "name after '/' is empty"),
+        ("graft:///?host={host}", {}, "name after '/' is empty"),
+        ("graft://{host}?foreign_keys=maybe", {}, "foreign_keys must"),
         ("graft://{host}/a%0D%0Ab", {}, "database name"),
         ("graft://{host}/missing", {}, "not found"),
         ("graft://{host}?ssl=true", {}, "option ssl is"),

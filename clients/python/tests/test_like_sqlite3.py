@@ -90,6 +90,7 @@ SCRIPTS = {
     "errors": [
         "INSERT INTO missing VALUES (1)",
         "SELEC 1",
+        "PRAGMA foreign_keys = ON",
         "INSERT INTO t VALUES (1, 1)",
         "INSERT INTO t VALUES (1, 2)",
         "INSERT INTO t VALUES (2, 'bad')",
@@ -103,6 +104,7 @@ SCRIPTS = {
         "c.commit()",
     ],
     "transactions": [
+        "PRAGMA foreign_keys = ON",
         "INSERT INTO t(n) VALUES (1)",
         "CREATE TABLE other(a)",
         "c.rollback()",
@@ -154,10 +156,27 @@ SCRIPTS = {
         "c.executescript('INSERT INTO t(n) VALUES (4); INSERT INTO t(n) VALUES (4); INSERT INTO t(n) VALUES (5)')",
         "c.executescript('BEGIN; INSERT INTO t(n) VALUES (6); INSERT INTO t(n) VALUES (6); COMMIT')",
         "c.rollback()",
+        "c.executescript('SAVEPOINT a; DELETE FROM t; INSERT INTO missing VALUES (1); RELEASE a; DROP TABLE t')",
+        "c.rollback()",
         "c.executescript('BEGIN; INSERT INTO t(n) VALUES (7)') and None",
         "c.executescript('') and None",
         "CREATE TRIGGER other AFTER DELETE ON t BEGIN SELECT 1; SELECT 2; END; -- comment",
         "list(c.iterdump())",
+    ],
+    "foreign keys": [
+        "PRAGMA foreign_keys",
+        "CREATE TABLE owned(id REFERENCES t ON DELETE CASCADE)",
+        "c.executescript('INSERT INTO t VALUES (1, 1); INSERT INTO owned VALUES (1)') and None",
+        "REPLACE INTO t VALUES (1, 2)",
+        "SELECT * FROM owned",
+        "c.executescript('INSERT INTO owned VALUES (2); INSERT INTO t VALUES (2, 3)') and None",
+        "INSERT INTO t VALUES (4, 5)",
+        "c.commit()",
+        "PRAGMA foreign_keys",
+        "PRAGMA foreign_keys = ON",
+        "c.executescript('INSERT INTO owned VALUES (3); INSERT INTO t VALUES (3, 4)')",
+        "DELETE FROM t WHERE id = 1",
+        "SELECT * FROM owned",
     ],
     "factories": [
         "setattr(c, 'row_factory', sqlite3.Row)",
@@ -177,7 +196,7 @@ SCRIPTS = {
         "INSERT INTO scratch VALUES (2)",
         "c.rollback()",
         "SELECT * FROM scratch",
-        "PRAGMA foreign_keys = OFF",
+        "PRAGMA foreign_keys = ON",
         "PRAGMA foreign_keys",
     ],
 }
@@ -212,7 +231,7 @@ def test_calls_have_the_same_effects(script: str, url: str, tmp_path: Path, monk
         closing(sqlite3.connect(tmp_path / "local.db", detect_types=types)) as local,
         closing(graft.connect(url, detect_types=types)) as remote,
     ):
-        local.executescript(f"PRAGMA foreign_keys = ON; {SCHEMA}")
+        local.executescript(SCHEMA)
         remote.executescript(SCHEMA)
 
         assert [observe(remote, call) for call in calls] == [observe(local, call) for call in calls]

@@ -35,6 +35,7 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureNode]:
         (cluster.directory / "password").write_text(PASSWORD, "utf-8")
         cluster.command("user", "add", "root", "admin", "--no-password", *flags)
         cluster.command("user", "add", "reader", "read", "--new-password-file", "password", *flags)
+        cluster.command("user", "add", "clerk", "read:sale", "write:sale", "--new-password-file", "password", *flags)
         token = cluster.command("token", "create", "root", *flags).strip()
         yield SecureNode(cluster.hosts[0], cluster.directory / "ca.pem", token)
 
@@ -49,6 +50,23 @@ def test_an_account_has_its_own_permissions(secure: SecureNode) -> None:
             reader.execute("CREATE TABLE forbidden(a)")
 
     assert vars(caught.value)["sqlite_errorname"] == "SQLITE_AUTH"
+
+
+def test_an_account_with_table_permissions_is_told_to_turn_foreign_keys_on(secure: SecureNode) -> None:
+    url = f"graft://{secure.host}?ca={secure.ca}"
+    with closing(graft.connect(url, token=secure.token)) as admin:
+        admin.execute("CREATE TABLE sale(body)")
+    body = os.urandom(300_000)
+
+    with (
+        closing(graft.connect(url, user="clerk", password=PASSWORD)) as clerk,
+        pytest.raises(sqlite3.DatabaseError, match="foreign_keys=on"),
+    ):
+        clerk.execute("INSERT INTO sale VALUES (1)")
+
+    with closing(graft.connect(url, user="clerk", password=PASSWORD, foreign_keys=True)) as clerk, clerk:
+        clerk.execute("INSERT INTO sale VALUES (?)", [body])
+        assert clerk.execute("SELECT * FROM sale").fetchall() == [(body,)]
 
 
 @pytest.mark.parametrize(

@@ -7,6 +7,7 @@ import sqlalchemy as sa
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
+from cluster import Cluster
 from sqlalchemy import orm
 from sqlalchemy.dialects.sqlite import insert
 
@@ -76,13 +77,27 @@ def test_a_savepoint_before_any_write_is_part_of_the_transaction(engine: sa.Engi
     assert names(engine) == ["kept"]
 
 
-def test_autocommit_ends_when_the_connection_returns_to_the_pool(engine: sa.Engine) -> None:
-    with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
-        connection.execute(sa.insert(Author).values(name="kept"))
-    with engine.connect() as connection:
-        connection.execute(sa.insert(Author).values(name="undone"))
+@pytest.mark.parametrize("arguments", [{}, {"autocommit": False}, {"isolation_level": "IMMEDIATE"}])
+def test_autocommit_commits_until_the_connection_returns_to_the_pool(
+    engine: sa.Engine, url: str, arguments: dict[str, object]
+) -> None:
+    writer = sa.create_engine(url, pool_size=1, pool_pre_ping=True, connect_args=arguments)
 
-    assert names(engine) == ["kept"]
+    for name in ("first", "second"):
+        with writer.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+            connection.execute(sa.insert(Author).values(name=name))
+        with writer.connect() as connection:
+            connection.execute(sa.insert(Author).values(name="undone"))
+            settings = {name: getattr(connection.connection.dbapi_connection, name) for name in arguments}
+    writer.dispose()
+
+    assert (names(engine), settings) == (["first", "second"], arguments)
+
+
+def test_an_empty_database_name_is_refused(node: Cluster) -> None:
+    for url in (sa.make_url(f"graft://{node.hosts[0]}/"), sa.make_url(node.url()).set(database="")):
+        with pytest.raises(sa.exc.OperationalError, match="name after '/' is empty"):
+            sa.create_engine(url).connect()
 
 
 def test_a_failed_commit_leaves_a_usable_connection_in_the_pool(engine: sa.Engine) -> None:
