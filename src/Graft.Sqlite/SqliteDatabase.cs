@@ -99,6 +99,14 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         }
 
         byte[] command = SqlWire.Encode(request);
+        command = Machine.MakeTransactionAtomic(command, out bool isUnsafe) ?? command;
+
+        // The retry of a request that an older node has accepted only fetches the first result.
+        if (isUnsafe && !await Group.Sessions.IsSettledAsync(options, cancellation))
+        {
+            throw new RejectedException(RejectReason.Malformed, TransactionPrecheck.NotAlone);
+        }
+
         if (Machine.WhyTooCostly(command) is { } reason)
         {
             var refusal = new SqlFailure(SqlFailure.OfRequest, ResultCode.TooBig, reason);

@@ -3,6 +3,9 @@ namespace Graft.Sqlite;
 /// <summary><content>Checks commands before they are appended to the log.</content></summary>
 public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
 {
+    /// <inheritdoc cref="SqlRules.AbortsFailedTransactions"/>
+    internal bool AbortsFailedTransactions => EngineConfig.Current.Rules.AbortsFailedTransactions;
+
     bool ISetupGate.IsSetup(ReadOnlyMemory<byte> command) =>
         SqlCommandCodec.PeekKind(command) is SqlCommandKind.Agree or SqlCommandKind.Switch or SqlCommandKind.TimeZone;
 
@@ -16,7 +19,16 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
         // effects and its log entry each hold a copy.
         HeapLimit? heap = command.Length > HeapLimit.SmallBytesMax ? HeapLimit.OfProcess : null;
         heap?.Admit(2L * command.Length, heldBytes: command.Length, RequestStage.Starting).Dispose();
-        return command;
+
+        // An unsafe command isn't rejected here, because it may be the retry of one that an older leader has applied.
+        return MakeTransactionAtomic(command, out _) is { } atomic ? atomic : command;
+    }
+
+    /// <summary>Calls <see cref="TransactionPrecheck.MakeAtomic"/> if the active rule set needs that.</summary>
+    internal byte[]? MakeTransactionAtomic(ReadOnlyMemory<byte> command, out bool isUnsafe)
+    {
+        isUnsafe = false;
+        return AbortsFailedTransactions ? null : TransactionPrecheck.MakeAtomic(command, out isUnsafe);
     }
 
     /// <summary>Rejects a command that would stall every node and that the active rule set would accept.</summary>

@@ -142,6 +142,29 @@ public sealed class ReportedOutcomeTests : IDisposable
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task Continue_on_error_does_not_commit_half_of_a_transaction()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync("CREATE TABLE t(a UNIQUE)");
+        const string Failing = "BEGIN; INSERT INTO t VALUES (2); INSERT INTO t VALUES (2); COMMIT; DROP TABLE t";
+        (string Sql, string Outcome, string Rows)[] cases =
+        [
+            (Failing, "not-applied", ""),
+            ($"INSERT INTO t VALUES (1); {Failing}", "partial", "1"),
+        ];
+
+        foreach ((string sql, string outcome, string rows) in cases)
+        {
+            string[] typed = ["command", "--continue-on-error", sql, "--json", "-c", server.Peer];
+            TestTerminal run = await new TestTerminal().ExpectAsync(7, typed);
+
+            Assert.Contains($"\"outcome\":\"{outcome}\"", run.Out + run.Talk, StringComparison.Ordinal);
+            Assert.Equal(rows, await server.ReadAsync("SELECT * FROM t"));
+        }
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task A_script_does_not_run_the_statements_of_a_transaction_whose_BEGIN_failed()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;

@@ -36,7 +36,7 @@ public sealed class ApplyTests
     public async Task Without_a_transaction_execution_continues_after_an_error()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        SqlAnswer answer = await database.ExecuteAsync(
+        SqlAnswer answer = await database.ExecuteItemsAsync(
             "CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES (1); INSERT INTO t VALUES (1); INSERT INTO t VALUES (2)"
         );
         Assert.Equal(
@@ -93,7 +93,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task A_commit_that_violates_a_deferred_key_is_not_reported_as_missing()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenSeventhAsync();
         await database.ExecuteAsync(
             "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p DEFERRABLE INITIALLY DEFERRED)"
         );
@@ -119,7 +119,7 @@ public sealed class ApplyTests
         );
         SqlAnswer[] answers = await database.ExecuteAsync(
             TestDatabase.Request("INSERT INTO t VALUES (1)"),
-            TestDatabase.Request($"INSERT INTO t VALUES (2); {killer}; INSERT INTO t VALUES (random() * 0 + 3)"),
+            TestDatabase.Items($"INSERT INTO t VALUES (2); {killer}; INSERT INTO t VALUES (random() * 0 + 3)"),
             TestDatabase.Request(
                 $"INSERT INTO t VALUES (4); BEGIN; INSERT INTO t VALUES (5); {killer}; "
                     + $"INSERT INTO t VALUES (6); {killer}"
@@ -128,7 +128,7 @@ public sealed class ApplyTests
         Assert.Equal("changed 1 last 1", TestDatabase.Text(answers[0]));
         Assert.IsType<SqlFailure>(answers[1].Results[1]);
         Assert.Equal(3, answers[1].Results.Count);
-        Assert.Equal("1\n2\n3\n4\n6", await database.RowsAsync("SELECT a FROM t ORDER BY a"));
+        Assert.Equal("1\n2\n3\n4", await database.RowsAsync("SELECT a FROM t ORDER BY a"));
     }
 
     [Fact]
@@ -144,7 +144,7 @@ public sealed class ApplyTests
             "error 787: FOREIGN KEY constraint failed",
             TestDatabase.Text(await database.ExecuteAsync("INSERT INTO c VALUES (1)"))
         );
-        SqlAnswer each = await database.ExecuteAsync("INSERT INTO c VALUES (1); INSERT INTO p VALUES (1)");
+        SqlAnswer each = await database.ExecuteItemsAsync("INSERT INTO c VALUES (1); INSERT INTO p VALUES (1)");
         Assert.Equal(
             ["error 787: FOREIGN KEY constraint failed", "changed 1 last 1"],
             each.Results.Select(TestDatabase.Text)
@@ -164,12 +164,12 @@ public sealed class ApplyTests
             "BEGIN; INSERT INTO c VALUES (3); COMMIT; INSERT INTO p VALUES (3); COMMIT"
         );
         Assert.Equal(787, Assert.IsType<SqlFailure>(between.Results[2]).Code);
-        Assert.Equal("2\n3", await database.RowsAsync("SELECT p FROM c ORDER BY p"));
+        Assert.Equal("2", await database.RowsAsync("SELECT p FROM c ORDER BY p"));
         SqlAnswer open = (
             await database.ExecuteAsync(TestDatabase.Request("INSERT INTO c VALUES (9)") with { AllOrNothing = true })
         )[0];
         Assert.Equal(787, open.FirstFailure!.Code);
-        Assert.Equal("2\n3", await database.RowsAsync("SELECT p FROM c ORDER BY p"));
+        Assert.Equal("2", await database.RowsAsync("SELECT p FROM c ORDER BY p"));
     }
 
     [Fact]

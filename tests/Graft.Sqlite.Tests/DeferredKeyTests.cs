@@ -71,7 +71,7 @@ public sealed class DeferredKeyTests
     [Fact]
     public async Task A_statement_that_violates_an_immediate_key_leaves_no_deferred_violation()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenSeventhAsync();
         await database.ExecuteAsync(
             "CREATE TABLE a(id INTEGER PRIMARY KEY); CREATE TABLE b(x REFERENCES a(id) REFERENCES a(id) DEFERRABLE "
                 + "INITIALLY DEFERRED)"

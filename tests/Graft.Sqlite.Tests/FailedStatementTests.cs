@@ -41,7 +41,7 @@ public sealed class FailedStatementTests
     {
         foreach (string text in new[] { sql, $"CREATE TABLE o(a); {sql}", $"BEGIN; CREATE TABLE o(a); {sql}; COMMIT" })
         {
-            await using TestDatabase database = await TestDatabase.OpenAsync();
+            await using TestDatabase database = await OpenForAsync(text);
             await database.ExecuteAsync(Schema);
 
             Assert.NotNull((await database.ExecuteAsync(text)).FirstFailure);
@@ -117,7 +117,7 @@ public sealed class FailedStatementTests
         string table = sql.Contains("\"or\"", StringComparison.Ordinal) ? "\"or\"" : "r";
         foreach (string text in new[] { sql, $"CREATE TABLE o(a); {sql}", $"BEGIN; CREATE TABLE o(a); {sql}; COMMIT" })
         {
-            await using TestDatabase database = await TestDatabase.OpenAsync();
+            await using TestDatabase database = await OpenForAsync(text);
             await database.ExecuteAsync(
                 $"CREATE VIRTUAL TABLE {table} USING rtree(id, a, b);"
                     + $" INSERT INTO {table} VALUES (1, 1, 2), (2, 9, 10)"
@@ -130,7 +130,8 @@ public sealed class FailedStatementTests
     }
 
     /// <summary>
-    /// A statement that uses <c>FAIL</c> keeps the rows it has already written (https://sqlite.org/lang_conflict.html).
+    /// A statement that uses <c>FAIL</c> keeps the rows it has already written (https://sqlite.org/lang_conflict.html),
+    /// unless the failure rolls back a transaction.
     /// </summary>
     [Theory]
     [InlineData("INSERT OR FAIL INTO n VALUES (3, 3), (1, 4)", "1|1\n2|2\n3|3")]
@@ -146,7 +147,10 @@ public sealed class FailedStatementTests
         foreach (string text in new[] { sql, $"CREATE TABLE o(a); {sql}", $"BEGIN; {sql}; COMMIT" })
         {
             Assert.NotNull((await database.ExecuteAsync(text)).FirstFailure);
-            Assert.Equal(rows, await database.RowsAsync("SELECT * FROM n"));
+            Assert.Equal(
+                text.StartsWith("BEGIN", StringComparison.Ordinal) ? "1|1\n2|2" : rows,
+                await database.RowsAsync("SELECT * FROM n")
+            );
             await database.ExecuteAsync("DELETE FROM n WHERE id>2; DELETE FROM r");
         }
     }
@@ -166,4 +170,8 @@ public sealed class FailedStatementTests
 
         Assert.Equal("1|1\n2|2\n3|3", await database.RowsAsync("SELECT * FROM s"));
     }
+
+    // Only in older rule sets does a request's transaction outlast a failure.
+    private static Task<TestDatabase> OpenForAsync(string sql) =>
+        sql.StartsWith("BEGIN", StringComparison.Ordinal) ? TestDatabase.OpenSeventhAsync() : TestDatabase.OpenAsync();
 }

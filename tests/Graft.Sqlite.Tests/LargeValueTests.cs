@@ -100,7 +100,7 @@ public sealed class LargeValueTests
         await using TestDatabase database = await TestDatabase.OpenAsync();
         await database.ExecuteAsync("CREATE VIRTUAL TABLE f USING fts5(a, content=''); CREATE TABLE t(a)");
 
-        SqlAnswer answer = await database.ExecuteAsync(
+        SqlAnswer answer = await database.ExecuteItemsAsync(
             $"INSERT INTO f(f, rowid, a) VALUES ('delete', 0, 'a'); {FiveThousandRows}"
         );
 

@@ -265,7 +265,7 @@ public sealed class TemporaryObjectTests
             "CREATE TEMP TABLE x(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n WHERE "
             + $"i<{rows}) INSERT INTO x SELECT zeroblob(3000) FROM n; DELETE FROM book";
 
-        string? error = (await database.ExecuteAsync(Fill(3000))).Refusal?.Message;
+        string? error = (await database.ExecuteItemsAsync(Fill(3000))).Refusal?.Message;
 
         Assert.Contains("temporary tables are limited", error, StringComparison.Ordinal);
         Assert.Equal("1", await database.RowsAsync("SELECT count(*) FROM book"));

@@ -77,6 +77,10 @@ internal sealed class TestDatabase : IAsyncDisposable
         return made;
     }
 
+    /// <summary>Opens a database with rule set 7, in which a request's transaction outlasts an error.</summary>
+    internal static Task<TestDatabase> OpenSeventhAsync() =>
+        OpenAsync(static options => options with { Rules = RuleSets.Seventh });
+
     public async ValueTask DisposeAsync()
     {
         await Leader.DisposeAsync();
@@ -109,6 +113,9 @@ internal sealed class TestDatabase : IAsyncDisposable
     /// <summary>Applies and commits one SQL string in its own batch.</summary>
     internal async Task<SqlAnswer> ExecuteAsync(string sql, params SqlValue[] values) =>
         (await ExecuteAsync(Request(sql, values)))[0];
+
+    /// <summary>Applies and commits a request that has one item for each statement.</summary>
+    internal async Task<SqlAnswer> ExecuteItemsAsync(string sql) => (await ExecuteAsync(Items(sql)))[0];
 
     /// <summary>Applies requests without committing.</summary>
     internal async Task<SqlAnswer[]> ApplyAsync(params SqlRequest[] requests) =>
@@ -209,6 +216,9 @@ internal sealed class TestDatabase : IAsyncDisposable
     internal static ulong SeedOf(ulong index) => unchecked(index * 0x9E3779B97F4A7C15);
 
     internal static SqlRequest Request(string sql, params SqlValue[] values) => new([Statement(sql, values)]);
+
+    /// <summary>Returns a request with one item for each statement, so that an error skips nothing.</summary>
+    internal static SqlRequest Items(string sql) => new(new SqlStatement(sql).Split());
 
     internal static SqlStatement Statement(string sql, params SqlValue[] values) =>
         new(sql, [.. values.Select(static value => new SqlParameter(null, value))]);

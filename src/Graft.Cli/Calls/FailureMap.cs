@@ -242,6 +242,8 @@ internal static class FailureMap
     /// <summary>Describes a SQL error of a request whose statements may have run outside a transaction.</summary>
     internal static Failure OfStatements(SqlAnswer response, SqlFailure failure, string sql, bool mayUseFail = true)
     {
+        bool hasStopped = response.RolledBackFrom is not null;
+        response = response with { Results = [.. response.Results.Take(response.RolledBackFrom ?? int.MaxValue)] };
         bool mayKeepRows = mayUseFail && KeptRows.HasConflict(response);
         Outcome outcome =
             response.Refusal is null && response.Results.Any(static result => result is not SqlFailure)
@@ -249,6 +251,16 @@ internal static class FailureMap
             : mayKeepRows ? Outcome.PossiblyPartial
             : Outcome.NotApplied;
         Failure error = OfSql(failure, sql, outcome);
+        error = hasStopped
+            ? error with
+            {
+                Facts =
+                [
+                    .. error.Facts,
+                    "a statement failed in a transaction, which was rolled back; the later statements didn't run",
+                ],
+            }
+            : error;
         return mayKeepRows ? error with { Facts = [.. error.Facts, KeptRows.Explanation] } : error;
     }
 

@@ -429,6 +429,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
 
         SqlRequest request = RequestOf(exchange, statements);
         ThrowIfTooLarge(exchange, request);
+        ThrowIfTransactionIsUnsafe(request);
 
         // As in rqlite's HTTP API, a full queue blocks clients. A rejected client would send the write to the next
         // node, whose queue is just as full.
@@ -483,6 +484,18 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
                 RejectReason.TooLarge,
                 $"The request is {bytes} bytes, but the cluster's limit is {maxBytes}. Split it into smaller requests."
             );
+        }
+    }
+
+    private void ThrowIfTransactionIsUnsafe(SqlRequest request)
+    {
+        if (database.Machine is { AbortsFailedTransactions: false })
+        {
+            _ = TransactionPrecheck.MakeAtomic(SqlWire.Encode(request), out bool isUnsafe);
+            if (isUnsafe)
+            {
+                throw new RejectedException(RejectReason.Malformed, TransactionPrecheck.NotAlone);
+            }
         }
     }
 

@@ -177,7 +177,8 @@ internal sealed partial class WriteQueue : IAsyncDisposable
     // No match timeout: a process suspended mid-match would time out, and the exception would kill the queue. The
     // pattern doesn't backtrack.
     [GeneratedRegex(
-        @"\b(?:BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|PRAGMA|VACUUM|last_insert_rowid|changes|total_changes)\b",
+        @"\b(?:BEGIN|START|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|PRAGMA|VACUUM|"
+            + @"last_insert_rowid|changes|total_changes)\b",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
         matchTimeoutMilliseconds: Timeout.Infinite
     )]
@@ -281,7 +282,9 @@ internal sealed partial class WriteQueue : IAsyncDisposable
             }
 
             offset = end;
-            var share = new SqlAnswer(own, answer.Steps, answer.Refusal);
+
+            // A request with a transaction is never merged, so RolledBackFrom needs no offset.
+            SqlAnswer share = answer with { Results = own };
             RecordFailures(write, share);
             write.Complete(new SqlWritten(share, _last));
         }

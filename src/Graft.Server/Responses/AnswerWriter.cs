@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 using Graft.Sqlite;
 
 namespace Graft.Server;
@@ -6,6 +7,9 @@ namespace Graft.Server;
 /// <summary>Writes a complete response in rqlite's format: <c>{"results":[…]}</c>.</summary>
 internal sealed class AnswerWriter
 {
+    // The maximum length of a failed statement's text in a response.
+    private const int SqlBytesMax = 200;
+
     private readonly GoJson _json;
     private readonly AnswerForm _form;
 
@@ -69,13 +73,13 @@ internal sealed class AnswerWriter
         if (answer is { Refusal: { } whole, Results.Count: 0 })
         {
             // rqlite clients look for errors only in the results, and would treat an empty list as success.
-            WriteResult(whole, elapsed);
+            WriteResult(new Reported(whole), elapsed);
         }
         else
         {
             foreach (
-                SqlResult? result in _form.IsOfEachStatement
-                    ? answer.Results
+                Reported result in _form.IsOfEachStatement
+                    ? answer.Results.Select((each, i) => new Reported(each, i >= answer.RolledBackFrom))
                     : ByText(answer, statements, isAllOrNothing)
             )
             {
@@ -96,9 +100,19 @@ internal sealed class AnswerWriter
         WriteTail(error, tail);
     }
 
-    // A SQL text may contain several statements, all of which ran. The text's result is the first error, or else the
-    // last statement's result.
-    private static IEnumerable<SqlResult?> ByText(
+    /// <summary>Marks a result whose statement was rolled back with its transaction.</summary>
+    internal static void WriteRolledBack(GoJson json, bool isRolledBack)
+    {
+        if (isRolledBack)
+        {
+            json.Name("rolled_back");
+            json.Boolean(true);
+        }
+    }
+
+    // A SQL text may contain several statements. The text's result is the first error, or else the last statement's
+    // result.
+    private static IEnumerable<Reported> ByText(
         SqlAnswer answer,
         IReadOnlyList<SqlStatement>? statements,
         bool isAllOrNothing
@@ -109,23 +123,56 @@ internal sealed class AnswerWriter
         for (int item = 0; item < count; item++)
         {
             SqlResult? last = null;
+            int succeeded = 0;
             for (; next < answer.Results.Count && answer.Results[next].Item == item; next++)
             {
                 last = last is SqlFailure ? last : answer.Results[next];
+                succeeded += last is SqlFailure ? 0 : 1;
             }
 
             if (last is not null || statements is null || statements[item].Sql.Length > 0)
             {
-                yield return last;
+                yield return new Reported(
+                    last,
+                    IsRolledBack: last is not null && next > answer.RolledBackFrom,
+                    last is SqlFailure ? FindStatement(statements?[item], succeeded) : null
+                );
             }
 
-            // A request that switched foreign keys off is also all-or-nothing. Statements that didn't run have no
-            // results.
-            if (last is SqlFailure && (isAllOrNothing || next == answer.Results.Count))
+            // Texts that didn't run have no results.
+            bool isEnd = next == answer.Results.Count;
+            if (last is SqlFailure ? isAllOrNothing || isEnd : isEnd && answer.RolledBackFrom is not null)
             {
                 yield break;
             }
         }
+    }
+
+    // Returns null if the text has only one statement, or if the error followed its last statement.
+    private static (int Index, string? Sql)? FindStatement(SqlStatement? text, int index)
+    {
+        if (text is null)
+        {
+            return index > 0 ? (index, null) : null;
+        }
+
+        ReadOnlySpan<byte> rest = text.ToUtf8();
+        string? sql = null;
+        int count = 0;
+        for (int length; !rest.IsEmpty && count <= Math.Max(index, 1); rest = rest[length..])
+        {
+            length = StatementEnd.Find(rest, out bool isEmpty);
+            if (!isEmpty && count++ == index)
+            {
+                ReadOnlySpan<byte> found = rest[..length].Trim(" \t\r\n;"u8);
+                sql =
+                    found.Length <= SqlBytesMax
+                        ? Encoding.UTF8.GetString(found)
+                        : Encoding.UTF8.GetString(found[..SqlAnswerWriter.Boundary(found, SqlBytesMax)]) + "…";
+            }
+        }
+
+        return sql is not null && count > 1 ? (index, sql) : null;
     }
 
     private void WriteTail(string? error, ResponseMetadata tail)
@@ -169,10 +216,10 @@ internal sealed class AnswerWriter
 
     // Clients expect a time in each result. Results must be identical on all nodes and so contain no measured time.
     // Report the whole request's time instead.
-    private void WriteResult(SqlResult? result, TimeSpan? elapsed)
+    private void WriteResult(Reported result, TimeSpan? elapsed)
     {
         _json.BeginObject();
-        switch (result)
+        switch (result.Result)
         {
             case SqlFailure failure:
                 _json.Name("error");
@@ -185,6 +232,17 @@ internal sealed class AnswerWriter
                     _json.Number(mismatch.Actual);
                 }
 
+                if (result.Statement is var (index, sql))
+                {
+                    _json.Name("statement");
+                    _json.Number((long)index);
+                    if (sql is not null)
+                    {
+                        _json.Name("sql");
+                        _json.Text(sql);
+                    }
+                }
+
                 elapsed = null;
                 break;
             case SqlRows rows when _form.IsAssociative:
@@ -193,7 +251,7 @@ internal sealed class AnswerWriter
             case SqlRows rows:
                 WriteRows(rows);
                 break;
-            case SqlChange change when !_form.IsOfQuery:
+            case SqlChange change when !_form.IsOfQuery && !result.IsRolledBack:
                 WriteChange(change);
                 break;
             default:
@@ -201,6 +259,7 @@ internal sealed class AnswerWriter
                 break;
         }
 
+        WriteRolledBack(_json, result.IsRolledBack);
         WriteTime(elapsed);
         _json.EndObject();
     }
@@ -291,4 +350,14 @@ internal sealed class AnswerWriter
 
         _json.EndArray();
     }
+
+    /// <summary>An element of the response's results.</summary>
+    /// <param name="Result">The result, or null for a text without statements.</param>
+    /// <param name="IsRolledBack">Whether a failure has rolled back the statement's transaction.</param>
+    /// <param name="Statement">The failed statement, if its text has several.</param>
+    private readonly record struct Reported(
+        SqlResult? Result,
+        bool IsRolledBack = false,
+        (int Index, string? Sql)? Statement = null
+    );
 }

@@ -59,7 +59,7 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
                     shape =
                         i == 0 && shape is not null && chunk.Results[0] is SqlRows
                             ? shape
-                            : WriteHead(chunk.Results[i]);
+                            : WriteHead(chunk.Results[i], isRolledBack: i >= chunk.RolledBackFrom);
                     await WriteRowsAsync(chunk.Results[i], shape, cancellation);
                 }
             }
@@ -93,10 +93,10 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
         await output.FlushAsync(cancellation);
     }
 
-    private RowShape? WriteHead(SqlResult result)
+    private RowShape? WriteHead(SqlResult result, bool isRolledBack)
     {
         RowShape? shape = result is SqlRows some ? RowShape.Of(some, form) : null;
-        Line(json => WriteHead(json, result, shape));
+        Line(json => WriteHead(json, result, shape, isRolledBack));
         return shape;
     }
 
@@ -140,7 +140,7 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
         return bytes > FlushBytes;
     }
 
-    private static void WriteHead(GoJson json, SqlResult result, RowShape? shape)
+    private static void WriteHead(GoJson json, SqlResult result, RowShape? shape, bool isRolledBack)
     {
         json.BeginObject();
         json.Name("item");
@@ -154,7 +154,7 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
                 json.Name("code");
                 json.Number((long)failure.Code);
                 break;
-            case SqlChange change:
+            case SqlChange change when !isRolledBack:
                 json.Name("last_insert_id");
                 json.Number(change.LastRowId);
                 json.Name("rows_affected");
@@ -162,6 +162,7 @@ internal sealed class LineWriter(PipeWriter output, AnswerForm form)
                 break;
         }
 
+        AnswerWriter.WriteRolledBack(json, isRolledBack);
         json.EndObject();
     }
 

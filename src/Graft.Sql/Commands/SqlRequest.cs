@@ -36,8 +36,9 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     internal ConnectionState? Connection { get; init; }
 
     /// <summary>
-    /// Whether the first error rolls back all statements and ends the request. Otherwise each statement is independent,
-    /// as in SQLite's autocommit mode. Always true if any statement has a <see cref="SqlStatement.ExpectedRowCount"/>.
+    /// Whether the first error rolls back all statements and ends the request. Otherwise an error ends only its SQL
+    /// text, or rolls back the open transaction and ends the request (<see cref="SqlAnswer.RolledBackFrom"/>). Always
+    /// true if any statement has a <see cref="SqlStatement.ExpectedRowCount"/>.
     /// </summary>
     public bool AllOrNothing
     {

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Graft.Sqlite;
 
-/// <summary>A SQL text and its parameters. Every statement in the text is run and has its own result.</summary>
+/// <summary>A SQL text and its parameters. The statements run up to the first error, and each has a result.</summary>
 /// <param name="Sql">The SQL text, with any number of statements.</param>
 /// <param name="Parameters">
 /// The parameters. Named ones are available to every statement, and positional ones are consumed in order.

@@ -28,6 +28,7 @@ internal static class ResultCode
     internal const int Row = 100;
     internal const int Done = 101;
 
+    internal const int AbortRollback = Abort | (2 << 8);
     internal const int BusySnapshot = Busy | (2 << 8);
     internal const int CorruptVirtualTable = Corrupt | (1 << 8);
     internal const int CorruptSequence = Corrupt | (2 << 8);

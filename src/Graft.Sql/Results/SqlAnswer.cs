@@ -2,7 +2,8 @@ namespace Graft.Sqlite;
 
 /// <summary>The result of a SQL request or query.</summary>
 /// <param name="Results">
-/// One result per executed statement, in order. For an all-or-nothing request, the list ends at the first error.
+/// One result per executed statement, in order. A SQL text stops at its first error. An error in a transaction or in an
+/// all-or-nothing request also ends the list.
 /// </param>
 /// <param name="Steps">
 /// The number of SQLite virtual machine steps that the statements used. Normally reported as zero to an account with
@@ -18,6 +19,13 @@ public sealed record SqlAnswer(IReadOnlyList<SqlResult> Results, long Steps, Sql
     /// <summary>The first error, of either the whole request or a statement. Null if everything succeeded.</summary>
     public SqlFailure? FirstFailure =>
         Refusal ?? (Results is [var only] ? only as SqlFailure : Results.OfType<SqlFailure>().FirstOrDefault());
+
+    /// <summary>
+    /// If a statement failed inside a transaction of the request, the index in <see cref="Results"/> at which that
+    /// transaction began. The statements from that index on were rolled back. Otherwise null, as it is for an
+    /// all-or-nothing request, in which a failure rolls back all statements.
+    /// </summary>
+    public int? RolledBackFrom { get; internal init; }
 
     /// <summary>
     /// The input of <see cref="ConnectionState.After"/>. Null if the request carried no state, if it was refused, or if

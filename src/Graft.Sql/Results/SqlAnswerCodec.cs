@@ -87,7 +87,14 @@ internal static class SqlAnswerCodec
         }
 
         reader.ExpectEnd();
-        return new SqlAnswer(results, steps, refusal);
+
+        // See SqlAnswerWriter.WriteRollback.
+        return results is [.., SqlFailure { Code: ResultCode.AbortRollback, RowCountMismatch: { } rollback }]
+            ? new SqlAnswer(results[..^1], steps, refusal)
+            {
+                RolledBackFrom = (int)Math.Min(rollback.Expected, results.Length - 1),
+            }
+            : new SqlAnswer(results, steps, refusal);
     }
 
     /// <summary>Encodes the result of a command that succeeded and has no output.</summary>

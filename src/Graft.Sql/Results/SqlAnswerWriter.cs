@@ -142,6 +142,16 @@ internal sealed class SqlAnswerWriter : IDisposable
     }
 
     /// <summary>
+    /// Writes <see cref="SqlAnswer.RolledBackFrom"/> after the last result. Clients before 0.7.0 reject new kinds of
+    /// results, so the record has the form of a mismatch, which they read as a second error.
+    /// </summary>
+    /// <param name="item">The index of the last SQL text that ran.</param>
+    /// <param name="first">The index of the first result that was rolled back.</param>
+    /// <param name="message">The error message for those clients, in UTF-8.</param>
+    internal void WriteRollback(int item, int first, ReadOnlySpan<byte> message) =>
+        WriteMismatch(item, ResultCode.AbortRollback, message, new SqlRowCountMismatch(first, 0));
+
+    /// <summary>
     /// Begins the result of a statement with columns. Call <see cref="WriteColumn"/> for each column, then write the
     /// values row by row, then call <see cref="EndRows"/>.
     /// </summary>

@@ -40,10 +40,13 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     internal bool IsVacuuming { get; set; }
 
     /// <summary>
-    /// Whether the statements belong to an interactive transaction, in which savepoints are allowed and foreign keys
-    /// cannot be switched on or off.
+    /// Whether the statements belong to an interactive transaction, in which foreign keys cannot be switched on or
+    /// off.
     /// </summary>
     internal bool IsInteractive { get; set; }
+
+    /// <summary>The savepoint statement that a client has compiled last.</summary>
+    internal (StatementKind Kind, string Name) LastSavepoint { get; private set; }
 
     /// <summary>The sender's permissions; null if unrestricted.</summary>
     internal StatementRights? Rights
@@ -402,12 +405,17 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
 
     private AuthorizerResult AuthorizeSavepoint(ReadOnlySpan<byte> operation, ReadOnlySpan<byte> name)
     {
-        if (!IsInteractive)
+        if (!IsInteractive && !rules.AbortsFailedTransactions)
         {
             return Refuse(Errors.SavepointNotAllowed);
         }
 
-        Traits |= OwnNames.Is(operation, "ROLLBACK"u8) ? StatementTraits.RollsBackTo : StatementTraits.Savepoint;
+        StatementKind kind =
+            OwnNames.Is(operation, "ROLLBACK"u8) ? StatementKind.RollbackTo
+            : OwnNames.Is(operation, "RELEASE"u8) ? StatementKind.Release
+            : StatementKind.Savepoint;
+        LastSavepoint = (kind, NameText.Of(name));
+        Traits |= kind == StatementKind.RollbackTo ? StatementTraits.RollsBackTo : StatementTraits.Savepoint;
         return OwnNames.BeginsWith(name, "graft_"u8) ? Refuse(Errors.ReservedSavepoint) : AuthorizerResult.Allow;
     }
 

@@ -13,10 +13,21 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     internal SqlAnswerWriter Answer { get; } = new();
 
     /// <summary>The index of the request's item that the next result belongs to.</summary>
-    internal int Item { get; set; }
+    internal int Item { get; private set; }
 
     /// <summary>Whether a statement of the request or the current call has failed.</summary>
-    internal bool HasFailed { get; set; }
+    internal bool HasFailed { get; private set; }
+
+    /// <summary>
+    /// Whether a failure ends the current item (<see cref="SqlRules.AbortsFailedTransactions"/>).
+    /// </summary>
+    internal bool HasItemFailed { get; private set; }
+
+    /// <summary>Whether that failure occurred inside a request's transaction, even if SQLite has ended it.</summary>
+    internal bool HasTransactionFailed { get; private set; }
+
+    /// <summary>The index of the first result that a failure has rolled back; null if there is none.</summary>
+    internal int? RolledBackFrom { get; set; }
 
     /// <summary>Whether a failed statement rolls back the whole request.</summary>
     internal bool HasFailedAtomically => HasFailed && progress.IsAtomic;
@@ -44,8 +55,18 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     {
         Answer.Begin(progress.Head.AnswerBytesMax);
         (Lost, Refusal, RefusalCode) = (null, null, 0);
-        (Item, HasFailed, MustRetry, IsLocalRetry) = (0, false, false, false);
+        (MustRetry, IsLocalRetry, RolledBackFrom) = (false, false, null);
+        ForgetFailures();
     }
+
+    /// <summary>Starts again at the first item, with no failed statement.</summary>
+    internal void ForgetFailures()
+    {
+        HasFailed = false;
+        BeginItem(0);
+    }
+
+    internal void BeginItem(int item) => (Item, HasItemFailed, HasTransactionFailed) = (item, false, false);
 
     /// <summary>
     /// Repeats an entry that has been affected by the indexes that earlier entries of this node's batch wrote. The next
@@ -82,6 +103,8 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     internal void Fail(int code, string message)
     {
         HasFailed = true;
+        HasItemFailed = session.Rules.AbortsFailedTransactions;
+        HasTransactionFailed |= HasItemFailed && progress is { InTransaction: true, IsInteractive: false };
         if (progress.Traits.HasFlag(StatementTraits.CreatesTemporary))
         {
             session.Temporary.Failure ??= (code, message);

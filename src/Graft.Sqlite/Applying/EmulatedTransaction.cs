@@ -13,6 +13,15 @@ internal sealed class EmulatedTransaction(
     ChangeCounter changes
 )
 {
+    // The savepoints of a request's transaction. Those of an interactive transaction need no tracking.
+    private readonly TransactionTracker _tracker = new();
+
+    // The index of the result of the statement that began the request's transaction.
+    private int _firstResult;
+
+    /// <summary>Whether a <c>SAVEPOINT</c> began the request's transaction.</summary>
+    internal bool BeganWithSavepoint { get; private set; }
+
     /// <summary>Whether the entry may have turned <c>PRAGMA defer_foreign_keys</c> on.</summary>
     internal bool MayDefer { get; set; }
 
@@ -63,9 +72,7 @@ internal sealed class EmulatedTransaction(
                 return;
             }
 
-            session.Transaction.Begin();
-            progress.InTransaction = true;
-            tableRows.BeginTransaction();
+            Begin(withSavepoint: false);
         }
         else if (!progress.InTransaction)
         {
@@ -81,14 +88,10 @@ internal sealed class EmulatedTransaction(
         {
             End(keep: false);
         }
-        else if (keyCheck.HasDeferredViolations())
-        {
-            outcome.Fail(ResultCode.ConstraintForeignKey, SqliteMessages.ForeignKey);
-            return;
-        }
         else
         {
-            End(keep: true);
+            Commit();
+            return;
         }
 
         outcome.WriteChange(0);
@@ -97,9 +100,27 @@ internal sealed class EmulatedTransaction(
     // FTS4 flushes pending data at a client's savepoint, just as at Graft's own savepoints.
     internal void ChangeSavepoint(SqliteStatement statement, StatementTraits traits)
     {
-        if (progress.Head.ExpectsRowCounts)
+        if (progress.IsInteractive && progress.Head.ExpectsRowCounts)
         {
             outcome.Fail(ResultCode.Error, session.Errors.SavepointWithRowCounts);
+            return;
+        }
+
+        // Savepoint statements are never cached, so this statement is the last one that the authorizer has seen.
+        (StatementKind kind, string name) = session.Hooks.Authorizer.LastSavepoint;
+        bool isTracked = !progress.IsInteractive;
+        if (isTracked && kind == StatementKind.Savepoint && !progress.InTransaction)
+        {
+            Begin(withSavepoint: true);
+        }
+        else if (
+            isTracked
+            && kind == StatementKind.Release
+            && progress.InTransaction
+            && _tracker.IsCommittedByRelease(name)
+        )
+        {
+            Commit();
             return;
         }
 
@@ -120,6 +141,11 @@ internal sealed class EmulatedTransaction(
         }
 
         statement.Reset();
+        if (isTracked)
+        {
+            Track(kind, name);
+        }
+
         if (traits.HasFlag(StatementTraits.RollsBackTo))
         {
             schema.IsStale |= session.SchemaChanged;
@@ -127,6 +153,13 @@ internal sealed class EmulatedTransaction(
         }
 
         outcome.WriteChange(0);
+    }
+
+    /// <summary>Rolls back the request's transaction after a failure, unless that has already happened.</summary>
+    internal void Abort()
+    {
+        End(keep: false);
+        outcome.RolledBackFrom = _firstResult;
     }
 
     internal void End(bool keep)
@@ -144,7 +177,7 @@ internal sealed class EmulatedTransaction(
         else
         {
             schema.UndoWithin(session.Transaction);
-            tableRows.RollBack();
+            tableRows.RollBack(0);
         }
 
         ResetDeferral();
@@ -172,5 +205,46 @@ internal sealed class EmulatedTransaction(
 
         ResetDeferral();
         return isValid;
+    }
+
+    private void Begin(bool withSavepoint)
+    {
+        session.Transaction.Begin();
+        (progress.InTransaction, BeganWithSavepoint, _firstResult) = (
+            true,
+            withSavepoint,
+            outcome.Answer.Mark().Results
+        );
+        tableRows.Save(0);
+        _tracker.Clear();
+        if (!withSavepoint)
+        {
+            _tracker.Apply(StatementKind.Begin);
+        }
+    }
+
+    private void Commit()
+    {
+        if (keyCheck.HasDeferredViolations())
+        {
+            outcome.Fail(ResultCode.ConstraintForeignKey, SqliteMessages.ForeignKey);
+            return;
+        }
+
+        End(keep: true);
+        outcome.WriteChange(0);
+    }
+
+    private void Track(StatementKind kind, string name)
+    {
+        _tracker.Apply(kind, name);
+        if (kind == StatementKind.Savepoint)
+        {
+            tableRows.Save(_tracker.Depth);
+        }
+        else if (kind == StatementKind.RollbackTo)
+        {
+            tableRows.RollBack(_tracker.Depth);
+        }
     }
 }

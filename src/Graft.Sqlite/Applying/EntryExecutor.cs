@@ -229,7 +229,12 @@ internal sealed class EntryExecutor : IDisposable
         }
         else if (Progress.InTransaction)
         {
-            Outcome.Refuse(ResultCode.Error, _session.Errors.BeginWithoutCommit);
+            Outcome.Refuse(
+                ResultCode.Error,
+                _pipeline.Transaction.BeganWithSavepoint
+                    ? SqlErrors.SavepointWithoutRelease
+                    : _session.Errors.BeginWithoutCommit
+            );
         }
         else
         {
@@ -238,7 +243,22 @@ internal sealed class EntryExecutor : IDisposable
             _pipeline.Temporary.Validate();
         }
 
+        ReportRollback();
         Outcome.ValidateSize();
+    }
+
+    // A client that asked for an atomic request knows that a failure rolls back everything, and so does a connection.
+    private void ReportRollback()
+    {
+        if (
+            _session.Rules.AbortsFailedTransactions
+            && !Progress.Head.AllOrNothing
+            && !_pipeline.Client.IsPresent
+            && (Outcome.HasFailedAtomically ? 0 : Outcome.RolledBackFrom) is { } first
+        )
+        {
+            Outcome.Answer.WriteRollback(Outcome.Item, first, Encoding.UTF8.GetBytes(SqlErrors.RolledBack));
+        }
     }
 
     // A COMMIT that violates a deferred foreign key leaves its transaction open (sqlite.org/foreignkeys.html, 4.2).
@@ -258,6 +278,7 @@ internal sealed class EntryExecutor : IDisposable
         if (!Progress.IsAtomic)
         {
             Outcome.Answer.RollBack(start);
+            Outcome.RolledBackFrom = null;
             _pipeline.Schema.Undo(_session.Entry);
             _session.Entry.Begin();
         }

@@ -68,6 +68,7 @@ internal sealed class EntryPipeline : IDisposable
             Schema,
             ForeignKeys,
             TableRows,
+            Transaction,
             alterer,
             compiler,
             statements

@@ -11,6 +11,7 @@ internal sealed class ScriptRunner(
     SchemaTracker schema,
     ForeignKeySwitch foreignKeys,
     VirtualTableRows tableRows,
+    EmulatedTransaction transaction,
     ColumnAlterer alterer,
     StatementCompiler compiler,
     StatementRunner statements
@@ -19,9 +20,27 @@ internal sealed class ScriptRunner(
     /// <summary>Runs the items of a request or call until the entry can't continue.</summary>
     internal void RunItems(SqlItemReader items)
     {
+        ReadOnlyMemory<byte> scanned = default;
         while (outcome.CanContinue() && items.ReadItem())
         {
             RunItem(ref items);
+            if (!outcome.HasItemFailed || progress.IsInteractive || !outcome.CanContinue())
+            {
+                continue;
+            }
+
+            if (outcome.HasTransactionFailed)
+            {
+                transaction.Abort();
+                return;
+            }
+
+            // The failure has skipped a BEGIN, so the next items would run without their transaction. A repeated text
+            // takes no space in the command, and is therefore scanned only once.
+            if (!items.Sql.Equals(scanned) && TransactionTracker.LeavesOpen((scanned = items.Sql).Span))
+            {
+                return;
+            }
         }
     }
 
@@ -71,7 +90,7 @@ internal sealed class ScriptRunner(
 
     private void RunItem(ref SqlItemReader items)
     {
-        outcome.Item = items.Item;
+        outcome.BeginItem(items.Item);
         binder.Begin(ref items);
         if (outcome.Item == 0)
         {
@@ -95,7 +114,7 @@ internal sealed class ScriptRunner(
         sql = session.Hooks.Ids is { } ids ? ids.Write(items.Sql).Span : sql;
 
         RunCompiled(sql, isOnlyItem: items.Count == 1);
-        if (progress.Head.BindStrictly && outcome.CanContinue() && binder.HasUnused())
+        if (progress.Head.BindStrictly && outcome.CanContinue() && !outcome.HasItemFailed && binder.HasUnused())
         {
             outcome.Fail(ResultCode.Range, session.Errors.TooManyParameterValues);
         }
@@ -128,7 +147,7 @@ internal sealed class ScriptRunner(
         session.Hooks.Authorizer.Rights?.BeginText(sql);
         ReadOnlySpan<byte> text = SqliteLibrary.Preparable(sql);
         int at = 0;
-        while (at < sql.Length && outcome.CanContinue())
+        while (at < sql.Length && outcome.CanContinue() && !outcome.HasItemFailed)
         {
             foreignKeys.EndStatement();
             schema.Refresh();

@@ -17,7 +17,11 @@ internal sealed class StatementFailures(
         progress.InTransaction
         && session.Rules.UndoesWholeStatements
         && !statement.IsReadOnly
-        && !(progress.IsInteractive ? progress.Head.ExpectsRowCounts : progress.IsAtomic)
+        && !(
+            progress.IsInteractive
+                ? progress.Head.ExpectsRowCounts
+                : progress.IsAtomic || session.Rules.AbortsFailedTransactions
+        )
         && !traits.HasFlag(StatementTraits.DefersForeignKeys);
 
     // Whether Graft, rather than SQLite, rolls back just this failed statement.

@@ -55,12 +55,8 @@ internal sealed class TemporaryRestorer(
         session.Entry.Begin();
         session.Temporary.Begin();
         session.Cache.Clear();
-        (progress.Traits, progress.Ordinal, outcome.HasFailed, progress.HasWritten) = (
-            StatementTraits.None,
-            0,
-            false,
-            false
-        );
+        (progress.Traits, progress.Ordinal, progress.HasWritten) = (StatementTraits.None, 0, false);
+        outcome.ForgetFailures();
         return true;
     }
 
@@ -70,12 +66,8 @@ internal sealed class TemporaryRestorer(
         do
         {
             outcome.Answer.Begin(int.MaxValue);
-            (progress.Traits, progress.Ordinal, outcome.HasFailed, outcome.MustRetry) = (
-                StatementTraits.None,
-                0,
-                false,
-                false
-            );
+            (progress.Traits, progress.Ordinal, outcome.MustRetry) = (StatementTraits.None, 0, false);
+            outcome.ForgetFailures();
             binder.Clear();
             foreach (SqlValue value in values)
             {

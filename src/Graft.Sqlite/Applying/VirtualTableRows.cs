@@ -15,22 +15,28 @@ internal sealed class VirtualTableRows(
 {
     private readonly WriteAuthorizer _authorizer = session.Hooks.Authorizer;
     private readonly List<VirtualTableRow> _rows = [];
-    private VirtualTableRow[] _before = [];
+
+    // The rows at the start of the entry's own transaction, and at each of its open savepoints.
+    private readonly List<VirtualTableRow[]> _saved = [];
 
     /// <summary>Whether the entry may currently insert such rows (<c>PRAGMA writable_schema=ON</c>).</summary>
     internal bool AreAccepted { get; set; }
 
     internal void Clear() => _rows.Clear();
 
-    /// <summary>Saves the rows when the entry begins its own transaction.</summary>
-    internal void BeginTransaction() => _before = [.. _rows];
+    /// <summary>Saves the rows when the entry begins its own transaction (depth 0) or a savepoint.</summary>
+    internal void Save(int depth)
+    {
+        _saved.RemoveRange(depth, _saved.Count - depth);
+        _saved.Add([.. _rows]);
+    }
 
-    /// <summary>Restores the saved rows when that transaction is rolled back.</summary>
-    internal void RollBack()
+    /// <summary>Restores the saved rows when that transaction or savepoint is rolled back.</summary>
+    internal void RollBack(int depth)
     {
         // The earlier rows may have been added to the schema in the meantime, and the rollback has removed them again.
         _rows.Clear();
-        _rows.AddRange(_before);
+        _rows.AddRange(_saved[depth]);
     }
 
     // Hold back the row until all of the virtual table's shadow tables exist. SQLite's shell likewise sees the table

@@ -237,7 +237,12 @@ internal static class RuleSets
     };
 
     /// <summary>The rule set of version 0.7.0. This set is unreleased and can still change.</summary>
-    internal static readonly SqlRules Eighth = Seventh with { Number = 8, ReleasedAs = null };
+    internal static readonly SqlRules Eighth = Seventh with
+    {
+        Number = 8,
+        ReleasedAs = null,
+        AbortsFailedTransactions = true,
+    };
 
     /// <summary>All rule sets in this build, oldest first.</summary>
     internal static IReadOnlyList<SqlRules> All { get; } =

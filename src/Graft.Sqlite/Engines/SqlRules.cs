@@ -456,6 +456,12 @@ internal sealed record SqlRules
     /// <summary>A named database rejects the permission <c>backup</c>. Earlier sets store it.</summary>
     public bool ConfinesBackupPermission { get; init; }
 
+    /// <summary>
+    /// A SQL text stops at its first error. An error inside a request's transaction rolls that transaction back and
+    /// stops the request, and a request can use savepoints. Earlier sets continue, and commit the other statements.
+    /// </summary>
+    public bool AbortsFailedTransactions { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

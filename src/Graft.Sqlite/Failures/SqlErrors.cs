@@ -244,6 +244,12 @@ internal partial class SqlErrors
         "BEGIN without COMMIT. Send the whole transaction in one request, or use an interactive transaction (graft "
         + "sql, a client library, or POST /api/v1/transactions). Nothing was applied";
 
+    internal static string SavepointWithoutRelease =>
+        "SAVEPOINT without RELEASE. Send the whole transaction in one request, or use an interactive transaction "
+        + "(graft sql, a client library, or POST /api/v1/transactions). Nothing was applied";
+
+    internal static string RolledBack => "the transaction was rolled back, and the rest of the request didn't run";
+
     internal virtual string SavepointNotAllowed =>
         "SAVEPOINT, RELEASE and ROLLBACK TO aren't allowed outside an interactive transaction; "
         + "make the request atomic, or send BEGIN … COMMIT in one request";

@@ -75,11 +75,11 @@ internal static class QueryRun
 
             while (!state.Ended && items.ReadItem())
             {
-                state.Item = items.Item;
+                (state.Item, state.HasItemFailed) = (items.Item, false);
                 reader.Binder.Begin(ref items);
                 reader.ShowLastRowId(reader.Binder.LastRowId);
                 RunText(state, items.Sql.Span);
-                if (head.BindStrictly && !state.Ended && reader.Binder.HasUnused())
+                if (head.BindStrictly && !state.Ended && !state.HasItemFailed && reader.Binder.HasUnused())
                 {
                     state.Fail(ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
                 }
@@ -166,7 +166,7 @@ internal static class QueryRun
 
         ReadOnlySpan<byte> text = SqliteLibrary.Preparable(sql);
         int at = 0;
-        while (at < sql.Length && !state.Ended)
+        while (at < sql.Length && !state.Ended && !state.HasItemFailed)
         {
             SqlCost cost = reader.Measure.First(sql[at..], reader.Costs, out _);
             if (cost.Work > SqlRequest.StepBudgetMax || cost.Depth > SqlMeasure.DepthMax)
@@ -443,6 +443,9 @@ internal static class QueryRun
 
         internal int Item { get; set; }
 
+        /// <summary>Whether a statement of the item has failed, which skips the item's other statements.</summary>
+        internal bool HasItemFailed { get; set; }
+
         internal long Rows { get; set; }
 
         internal long Steps { get; set; }
@@ -495,8 +498,11 @@ internal static class QueryRun
             return true;
         }
 
-        internal void Fail(int code, string message) =>
+        internal void Fail(int code, string message)
+        {
+            HasItemFailed = true;
             Reader.Answer.WriteFailure(Item, code, Encoding.UTF8.GetBytes(message));
+        }
 
         /// <summary>
         /// Yields the reader to waiting queries. The query can be restarted only if no chunk has been emitted.

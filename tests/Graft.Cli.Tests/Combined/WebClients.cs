@@ -75,8 +75,13 @@ internal sealed class HttpApiClient(ProtocolClient.Target target) : JsonClient(t
         _transaction = (string?)Check(await PostAsync(path, ArrayOf([sql])))["transaction"] ?? _transaction;
     }
 
+    // A transaction in the request must be as atomic as the option, also in the archive and for an undo.
     internal override async Task ExecuteBatchAsync(IReadOnlyList<string> statements) =>
-        Check(await PostAsync("db/request?transaction", ArrayOf(statements)));
+        Check(
+            statements.Count % 2 == 0
+                ? await PostAsync("db/request", ArrayOf(["BEGIN", .. statements, "COMMIT"]))
+                : await PostAsync("db/request?transaction", ArrayOf(statements))
+        );
 }
 
 /// <summary>Uses the gRPC client.</summary>

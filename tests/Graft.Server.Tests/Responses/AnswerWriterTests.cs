@@ -224,7 +224,7 @@ public sealed class AnswerWriterTests
         );
 
         Assert.Equal(
-            """{"results":[{"last_insert_id":2,"rows_affected":1},{},{"error":"oops"}]}""",
+            """{"results":[{"last_insert_id":2,"rows_affected":1},{},{"error":"oops","statement":1,"sql":"oops"}]}""",
             Write("", answer, texts)
         );
         Assert.Equal(

@@ -273,7 +273,11 @@ public sealed class SqliteServerTests : IAsyncLifetime
         );
 
         Assert.DoesNotContain("error", loaded, StringComparison.Ordinal);
-        Assert.Equal("""400 {"results":[{"error":"no such table: missing"}]}""", failed);
+        Assert.Equal(
+            """400 {"results":[{"error":"no such table: missing","statement":1,"""
+                + "\"sql\":\"INSERT INTO missing VALUES(1)\"}]}",
+            failed
+        );
         Assert.EndsWith(
             """[["t"]]}]}""",
             await Client.GetAsync(

@@ -15,6 +15,11 @@ internal static class Agreement
     internal static Task<string[]> OfAsync(params string[] script) =>
         OfAsync([.. script.Select(static sql => TestDatabase.Request(sql))]);
 
+    /// <summary>Runs each SQL string as a separate request, with one item for each statement.</summary>
+    /// <returns>The results, formatted by <see cref="TestDatabase.Text(SqlAnswer)"/>.</returns>
+    internal static Task<string[]> OfItemsAsync(params string[] script) =>
+        OfAsync([.. script.Select(TestDatabase.Items)]);
+
     /// <summary>
     /// Runs requests (a) one per batch, (b) in a single batch, (c) in random batches with a reopen and replay, (d) on a
     /// state machine restored midway from (a)'s snapshot, and (e) on plain SQLite.

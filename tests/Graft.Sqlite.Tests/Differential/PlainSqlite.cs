@@ -15,7 +15,10 @@ internal sealed class PlainSqlite : IDisposable
     private int _results;
     private bool _failed;
     private bool _hasStatistics;
-    private bool _saves;
+    private bool _hasItemFailed;
+
+    // The index of the result that began the transaction in which the last statement ran; null outside one.
+    private int? _transactionStart;
 
     /// <summary>Opens a copy of a database file, or an empty database.</summary>
     internal PlainSqlite(byte[]? file = null)
@@ -69,7 +72,7 @@ internal sealed class PlainSqlite : IDisposable
         _session.Hooks.BeginEntry(TestDatabase.SeedOf(index));
         _session.ResetChanges();
         _answer.Begin(SqlFormat.CommandAnswerBytesMax);
-        (_results, _failed, _saves) = (0, false, false);
+        (_results, _failed, _transactionStart) = (0, false, null);
         byte[] command = SqlWire.Encode(request);
         if (SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body) == SqlCommandKind.Vacuum)
         {
@@ -87,16 +90,21 @@ internal sealed class PlainSqlite : IDisposable
         while (!(_failed && head.AllOrNothing) && items.ReadItem())
         {
             _binder.Begin(ref items);
-            RunText(items.Sql.Span, items.Item, head.AllOrNothing, answered);
+            _hasItemFailed = false;
+            RunText(items.Sql.Span, items.Item, answered);
             EnforceKeys(true);
-            if (
-                head.BindStrictly
-                && !items.Sql.Span.Contains((byte)0)
-                && !(_failed && head.AllOrNothing)
-                && _binder.HasUnused()
-            )
+            if (head.BindStrictly && !_hasItemFailed && _binder.HasUnused())
             {
                 Fail(items.Item, ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
+            }
+
+            if (
+                _hasItemFailed
+                && !head.AllOrNothing
+                && (TryAbort(items.Item) || TransactionTracker.LeavesOpen(items.Sql.Span))
+            )
+            {
+                break;
             }
         }
 
@@ -147,7 +155,24 @@ internal sealed class PlainSqlite : IDisposable
         }
     }
 
-    private void RunText(ReadOnlySpan<byte> sql, int item, bool allOrNothing, SqlAnswer answered)
+    // A failure ends the request's own transaction (docs/internals/sqlite.md, A3).
+    private bool TryAbort(int item)
+    {
+        if (_transactionStart is not { } first)
+        {
+            return false;
+        }
+
+        if (!_session.Connection.IsAutocommit)
+        {
+            _session.Connection.Execute("ROLLBACK");
+        }
+
+        _answer.WriteRollback(item, first, System.Text.Encoding.UTF8.GetBytes(SqlErrors.RolledBack));
+        return true;
+    }
+
+    private void RunText(ReadOnlySpan<byte> sql, int item, SqlAnswer answered)
     {
         if (sql.Contains((byte)0))
         {
@@ -155,7 +180,7 @@ internal sealed class PlainSqlite : IDisposable
             return;
         }
 
-        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !(_failed && allOrNothing); )
+        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !_hasItemFailed; )
         {
             SqlFailure? refused = _results < answered.Results.Count ? answered.Results[_results] as SqlFailure : null;
             bool isRefused =
@@ -180,13 +205,7 @@ internal sealed class PlainSqlite : IDisposable
                 if (isRefused && (statement is not null || code != ResultCode.Ok))
                 {
                     Fail(item, refused!.Code, refused.Message);
-                    if (
-                        refused.Message != SqlErrors.Standard.VacuumNotAlone
-                        && refused.Message != SqlErrors.Standard.ExplainInWrite
-                    )
-                    {
-                        return;
-                    }
+                    return;
                 }
                 else if (code != ResultCode.Ok)
                 {
@@ -195,9 +214,7 @@ internal sealed class PlainSqlite : IDisposable
                 }
                 else if (statement is not null)
                 {
-                    bool takesAllBack =
-                        refused is not null && !allOrNothing && !ErrorClass.IsConflict(refused.Code, statement);
-                    RunStatement(statement, item, takesAllBack);
+                    RunStatement(statement, item);
                 }
             }
 
@@ -209,21 +226,12 @@ internal sealed class PlainSqlite : IDisposable
     private void EnforceKeys(bool isOn) =>
         _session.Connection.Library.Configure(_session.Connection.Handle, 1002, isOn ? 1 : 0);
 
-    private void RunStatement(SqliteStatement statement, int item, bool takesAllBack)
+    private void RunStatement(SqliteStatement statement, int item)
     {
         if (!_binder.TryBind(statement))
         {
             Fail(item, _binder.Code, _binder.Message ?? _session.Connection.Message);
             return;
-        }
-
-        // Inside a transaction, SQLite would keep the partial writes of such a statement (see FailedStatementTests).
-        bool isWithin = !_session.Connection.IsAutocommit && !statement.IsReadOnly;
-        _saves |= takesAllBack && isWithin;
-        bool isSaved = _saves && isWithin;
-        if (isSaved)
-        {
-            _session.Single.Begin();
         }
 
         SqlAnswerMark mark = _answer.Mark();
@@ -245,10 +253,6 @@ internal sealed class PlainSqlite : IDisposable
             _answer.RollBack(mark);
             Fail(item, code, _session.Connection.Message);
             statement.Reset();
-            if (isSaved && !_session.Connection.IsAutocommit)
-            {
-                End(_session.Single, keep: ErrorClass.IsConflict(code, statement));
-            }
 
             // After a rollback, the state machine reloads the statistics if the request wrote them.
             bool isUndone =
@@ -261,6 +265,7 @@ internal sealed class PlainSqlite : IDisposable
             return;
         }
 
+        _transactionStart = _session.Connection.IsAutocommit ? null : _transactionStart ?? _results;
         _results++;
         (int affected, long lastRowId) = Changed(before);
 
@@ -273,24 +278,6 @@ internal sealed class PlainSqlite : IDisposable
         else
         {
             _answer.WriteChange(item, affected, lastRowId);
-        }
-
-        if (isSaved)
-        {
-            statement.Reset();
-            End(_session.Single, keep: true);
-        }
-    }
-
-    private static void End(Savepoint savepoint, bool keep)
-    {
-        if (keep)
-        {
-            savepoint.Release();
-        }
-        else
-        {
-            savepoint.Undo();
         }
     }
 
@@ -307,7 +294,7 @@ internal sealed class PlainSqlite : IDisposable
 
     private void Fail(int item, int code, string message)
     {
-        _failed = true;
+        _failed = _hasItemFailed = true;
         _results++;
 
         // Local time is rejected in a layer that both sides share; only the error message is Graft's.

@@ -63,7 +63,7 @@ public sealed class BatchTests
     [Fact]
     public async Task AStatementThatFailsUnexpectedlyLeavesNothingBehindAsync()
     {
-        string[] answers = await Agreement.OfAsync(
+        string[] answers = await Agreement.OfItemsAsync(
             "CREATE TABLE t(id INTEGER PRIMARY KEY, x)",
             "INSERT OR FAIL INTO t(x) VALUES (1), (json_array(x'ff'))",
             "INSERT OR FAIL INTO t(x) VALUES (2), (json_array(x'ff')); INSERT INTO t(x) VALUES (3); "
@@ -148,7 +148,9 @@ public sealed class BatchTests
     [Fact]
     public async Task A_statement_skipped_on_replay_still_consumes_its_parameters()
     {
-        string[] answers = await Agreement.OfAsync([
+        await using TestDatabase database = await TestDatabase.OpenSeventhAsync();
+
+        SqlAnswer[] answers = await database.ExecuteAsync(
             TestDatabase.Request("CREATE TABLE t(x UNIQUE); INSERT INTO t VALUES (1)"),
             TestDatabase.Request(
                 "INSERT OR ROLLBACK INTO t VALUES (?); INSERT INTO t VALUES (?)",
@@ -158,14 +160,15 @@ public sealed class BatchTests
             {
                 BindStrictly = true,
             },
-            TestDatabase.Request("SELECT x FROM t"),
-        ]);
-        Assert.Equal("1\n2", answers[2]);
+            TestDatabase.Request("SELECT x FROM t")
+        );
+
+        Assert.Equal("1\n2", TestDatabase.Text(answers[2]));
     }
 
     [Fact]
     public async Task Rows_kept_by_FAIL_are_checked_against_foreign_keys() =>
-        await Agreement.OfAsync(
+        await Agreement.OfItemsAsync(
             "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(id INTEGER PRIMARY KEY, p REFERENCES p(id) "
                 + "DEFERRABLE INITIALLY DEFERRED)",
             "INSERT INTO c VALUES (1, NULL)",
@@ -178,7 +181,7 @@ public sealed class BatchTests
 
     [Fact]
     public async Task DeferringForeignKeysEndsWithItsTransactionAsync() =>
-        await Agreement.OfAsync(
+        await Agreement.OfItemsAsync(
             "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p(id))",
             "PRAGMA defer_foreign_keys=ON; INSERT INTO c VALUES (1); PRAGMA defer_foreign_keys; "
                 + "INSERT OR FAIL INTO c VALUES (2)",

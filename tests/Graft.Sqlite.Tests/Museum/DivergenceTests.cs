@@ -364,7 +364,7 @@ public sealed class DivergenceTests
     public async Task Connection_state_is_reset_for_each_request()
     {
         const string State = "SELECT changes(), total_changes(), last_insert_rowid()";
-        string[] answers = await Agreement.OfAsync(
+        string[] answers = await Agreement.OfItemsAsync(
             State,
             "CREATE TABLE t(id INTEGER PRIMARY KEY, x DEFAULT (changes() || '/' || total_changes() || '/' || "
                 + "last_insert_rowid()))",
@@ -447,7 +447,7 @@ public sealed class DivergenceTests
     [Fact]
     public async Task Autoincrement_continues_from_its_last_value()
     {
-        string[] answers = await Agreement.OfAsync(
+        string[] answers = await Agreement.OfItemsAsync(
             "CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, x UNIQUE)",
             "INSERT INTO t(x) VALUES (1), (2); DELETE FROM t",
             "INSERT INTO t(x) VALUES (3); INSERT INTO t(x) VALUES (3); INSERT OR REPLACE INTO t(x) VALUES (3)",

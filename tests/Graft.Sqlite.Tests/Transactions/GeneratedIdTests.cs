@@ -171,11 +171,11 @@ public sealed class GeneratedIdTests
                 Ids = share,
             }
         );
-        string[] request = ["BEGIN", .. script, "COMMIT"];
-        SqlAnswer answer = (
-            await plain.ExecuteAsync(new SqlRequest([.. request.Select(static sql => new SqlStatement(sql))]))
-        )[0];
-        string expected = string.Join('\n', answer.Results.Skip(1).SkipLast(1).Select(TestDatabase.Text));
+
+        // Without a source of IDs, SQLite chooses the rowids.
+        using TestTransaction reference = await TestTransaction.BeginAsync(plain);
+        string expected = string.Join('\n', script.Select(sql => reference.Execute(sql)));
+        Assert.Equal("", await reference.CommitAsync());
 
         Assert.Equal(expected, string.Join('\n', script.Select(sql => transaction.Execute(sql))));
 

@@ -115,10 +115,12 @@ public sealed class TransactionTests
         );
         Assert.StartsWith("error 1: ", transaction.Execute("SELECT nonsense"), StringComparison.Ordinal);
 
-        // By default a call continues after an error. With AllOrNothing it stops there but undoes nothing.
+        // By default a call continues with the next item. With AllOrNothing it stops there but undoes nothing.
         Assert.EndsWith(
             "\nchanged 1 last 3",
-            transaction.Execute("INSERT INTO note VALUES (1, 'x'); INSERT INTO note VALUES (3, 'third')"),
+            transaction.Execute(
+                TestDatabase.Items("INSERT INTO note VALUES (1, 'x'); INSERT INTO note VALUES (3, 'third')")
+            ),
             StringComparison.Ordinal
         );
         string[] texts = ["INSERT INTO note VALUES (4, 'fourth')", "nonsense", "DELETE FROM note"];
@@ -174,9 +176,9 @@ public sealed class TransactionTests
         Assert.Equal("1|'kept'", await database.RowsAsync("SELECT * FROM note"));
     }
 
-    /// <summary>A request may not use savepoints, so it must not reuse a statement cached for a transaction.</summary>
+    /// <summary>A request tracks its savepoints, so it must not reuse a statement cached for a transaction.</summary>
     [Fact]
-    public async Task A_request_still_rejects_savepoints_after_a_transaction()
+    public async Task A_request_still_tracks_its_savepoints_after_a_transaction()
     {
         await using TestDatabase database = await OpenAsync();
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
@@ -184,7 +186,7 @@ public sealed class TransactionTests
         transaction.Execute("INSERT INTO note VALUES (1, 'kept')");
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Contains(
-            SqlErrors.Standard.SavepointNotAllowed,
+            SqlErrors.SavepointWithoutRelease,
             TestDatabase.Text(await database.ExecuteAsync("SAVEPOINT s")),
             StringComparison.Ordinal
         );

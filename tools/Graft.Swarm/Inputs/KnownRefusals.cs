@@ -54,10 +54,4 @@ internal static class KnownRefusals
             ?? failure.Message;
         return text.Length > 60 ? text[..60] : text;
     }
-
-    /// <summary>Whether the rejection also skips the remaining statements in the same SQL text.</summary>
-    internal static bool EndsText(SqlFailure failure) =>
-        failure.Code == ResultCode.Authorization
-        && failure.Message != Errors.ExplainInWrite
-        && failure.Message != Errors.VacuumNotAlone;
 }

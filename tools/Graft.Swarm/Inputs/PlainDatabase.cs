@@ -165,7 +165,7 @@ internal sealed class PlainDatabase : IDisposable
     {
         Begin(request, 0);
         _connection.Execute("BEGIN");
-        var run = new PlainRun(_connection, request with { AllOrNothing = false }, answered);
+        var run = new PlainRun(_connection, request with { AllOrNothing = false }, answered) { IsQuery = true };
         run.RunAll();
         if (!_connection.IsAutocommit)
         {

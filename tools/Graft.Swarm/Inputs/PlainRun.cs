@@ -23,6 +23,8 @@ internal sealed class PlainRun(
     private readonly SqlTokens _tokens = new(isExact: true);
     private readonly ParameterBinder _binder = new(SqlErrors.Standard);
     private bool _hasFailed;
+    private bool _hasItemFailed;
+    private bool _wasInTransaction;
     private bool _isCommit;
     private bool _isOfSchema;
 
@@ -45,6 +47,9 @@ internal sealed class PlainRun(
     /// </summary>
     internal bool HasStaleViolations { get; set; }
 
+    /// <summary>Whether the request is a query, whose items are independent although they share a snapshot.</summary>
+    internal bool IsQuery { get; init; }
+
     private bool IsOver => (_hasFailed && request.AllOrNothing) || (isOpen && connection.IsAutocommit);
 
     internal void RunAll()
@@ -53,10 +58,27 @@ internal sealed class PlainRun(
         while (!IsOver && items.ReadItem())
         {
             _binder.Begin(ref items);
+            (_hasItemFailed, _wasInTransaction) = (false, !connection.IsAutocommit);
             RunText(items.Sql.Span, items.Item);
-            if (request.BindStrictly && !items.Sql.Span.Contains((byte)0) && !IsOver && _binder.HasUnused())
+            if (request.BindStrictly && !_hasItemFailed && !IsOver && _binder.HasUnused())
             {
+                _wasInTransaction = !connection.IsAutocommit;
                 Fail(items.Item, ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
+            }
+
+            // A failure ends a request's own transaction, and with it the request (docs/internals/sqlite.md, A3).
+            if (
+                _hasItemFailed
+                && !(isOpen || IsQuery || request.AllOrNothing)
+                && (_wasInTransaction || TransactionTracker.LeavesOpen(items.Sql.Span))
+            )
+            {
+                if (!connection.IsAutocommit)
+                {
+                    connection.Execute("ROLLBACK");
+                }
+
+                return;
             }
         }
     }
@@ -121,8 +143,9 @@ internal sealed class PlainRun(
             new IndexSettings().Reload(connection, FullTextTables);
         }
 
-        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !IsOver; )
+        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !IsOver && !_hasItemFailed; )
         {
+            _wasInTransaction = !connection.IsAutocommit;
             SqlFailure? failed = Results.Count < answered.Count ? answered[Results.Count] as SqlFailure : null;
             SqlFailure? refused = failed is not null && KnownRefusals.Knows(failed) ? failed : null;
             _tokens.Read(rest);
@@ -149,10 +172,7 @@ internal sealed class PlainRun(
 
                     Fail(item, refused.Code, refused.Message);
                     HasOtherRowId = true;
-                    if (code != ResultCode.Ok || KnownRefusals.EndsText(refused))
-                    {
-                        return;
-                    }
+                    return;
                 }
                 else if (code != ResultCode.Ok)
                 {
@@ -166,7 +186,7 @@ internal sealed class PlainRun(
                         && !IsKept(failed.Code, statement)
                         && !connection.IsAutocommit
                         && !statement.IsReadOnly
-                        && (isOpen || !request.AllOrNothing);
+                        && isOpen;
                     if (_tokens.Is(rest, 0, "ALTER"u8))
                     {
                         ViewColumns.ComputeAll(connection);
@@ -322,7 +342,7 @@ internal sealed class PlainRun(
 
     private void Fail(int item, int code, string message)
     {
-        _hasFailed = true;
+        _hasFailed = _hasItemFailed = true;
         Results.Add(new SqlFailure(item, code, message));
     }
 }

@@ -1,0 +1,123 @@
+using Graft.Sqlite;
+
+namespace Graft.Server.Tests;
+
+/// <summary>Tests what the HTTP API stores and reports if a statement fails in a script or a transaction.</summary>
+public sealed class FailedTransactionApiTests
+{
+    private const string Error = "\"error\":\"CHECK constraint failed: n\"";
+    private const string RolledBack = "\"rolled_back\":true";
+    private const string Bad = "INSERT INTO t VALUES (0)";
+
+    private const string Transaction = $"""["BEGIN", "INSERT INTO t VALUES (2)", "{Bad}", "COMMIT"]""";
+
+    private const string Mixed =
+        $"""["INSERT INTO t VALUES (1)", "BEGIN", "INSERT INTO t VALUES (2)", "{Bad}", "COMMIT", "DELETE FROM t"]""";
+
+    [Fact]
+    public async Task The_response_marks_the_statements_that_were_rolled_back()
+    {
+        await using SqliteServer server = await StartAsync();
+
+        foreach (string route in (string[])["execute", "request", "execute?queue&wait"])
+        {
+            await server.Client.PostAsync("/db/execute", """["DELETE FROM t"]""");
+
+            string response = await server.Client.PostAsync($"/db/{route}", Mixed);
+
+            Assert.StartsWith(
+                $$"""200 {"results":[{"last_insert_id":1,"rows_affected":1},{{{RolledBack}}},{{{RolledBack}}},"""
+                    + $$"""{{{Error}},{{RolledBack}}}]""",
+                response,
+                StringComparison.Ordinal
+            );
+            Assert.Equal("[[1]]", await StoredAsync(server));
+        }
+
+        Assert.Contains(
+            $$"""{"item":2,{{RolledBack}}}""",
+            await server.Client.PostAsync("/db/execute?format=ndjson", Mixed),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task The_error_of_a_script_names_its_statement()
+    {
+        await using SqliteServer server = await StartAsync();
+        const string Script = $"SAVEPOINT s;; INSERT INTO t VALUES (1);\n{Bad}; RELEASE s; DROP TABLE t";
+        const string Named = $"{Error},\"statement\":2,\"sql\":\"{Bad}\"";
+
+        string executed = await server.Client.AskAsync(HttpMethod.Post, "/db/execute", Script, "text/plain");
+        string loaded = await server.Client.AskAsync(HttpMethod.Post, "/db/load", Script, "text/plain");
+        string read = await server.Client.PostAsync("/db/request", """["SELECT json('{'); DROP TABLE t"]""");
+
+        Assert.Equal($$"""200 {"results":[{{{Named}},{{RolledBack}}}]}""", executed);
+        Assert.Equal($$"""400 {"results":[{{{Named}}}]}""", loaded);
+        Assert.Equal("""200 {"results":[{"error":"malformed JSON","statement":0,"sql":"SELECT json('{')"}]}""", read);
+        Assert.Equal("", await StoredAsync(server));
+    }
+
+    [Fact]
+    public async Task An_interactive_transaction_stays_open_but_a_string_stops_at_its_first_error()
+    {
+        await using SqliteServer server = await StartAsync();
+
+        using HttpResponseMessage begun = await server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/execute?tx=begin",
+            $"""["INSERT INTO t VALUES (1); {Bad}; INSERT INTO t VALUES (2)", "INSERT INTO t VALUES (3)"]"""
+        );
+        await server.Client.PostAsync(
+            $"/api/v1/transactions/commit?tx={HttpCaller.Header(begun, "X-Graft-Transaction")}"
+        );
+
+        Assert.Equal("[[1],[3]]", await StoredAsync(server));
+    }
+
+    [Fact]
+    public async Task A_queued_failure_does_not_affect_the_other_queued_writes()
+    {
+        await using SqliteServer server = await StartAsync();
+
+        await server.Client.PostAsync("/db/execute?queue", """["START TRANSACTION", "INSERT INTO t VALUES (7)"]""");
+        await server.Client.PostAsync("/db/execute?queue", $"""["{Bad}; INSERT INTO t VALUES (8)"]""");
+        await server.Client.PostAsync("/db/execute?queue", """["INSERT INTO t VALUES (1)"]""");
+        await server.Client.PostAsync("/db/execute?queue", """["BEGIN", "INSERT INTO t VALUES (9)"]""");
+        await server.Client.PostAsync("/db/execute?queue", Transaction);
+        await server.Client.PostAsync("/db/execute?queue&wait", """["INSERT INTO t VALUES (3)"]""");
+
+        Assert.Equal("[[1],[3]]", await StoredAsync(server));
+    }
+
+    [Fact]
+    public async Task Before_the_upgrade_is_complete_a_transaction_is_atomic_or_refused()
+    {
+        await using SqliteServer server = await StartAsync(RuleSets.Seventh);
+
+        string alone = await server.Client.PostAsync("/db/execute", Transaction);
+        string mixed = await server.Client.PostAsync("/db/execute", Mixed);
+        string queued = await server.Client.PostAsync("/db/execute?queue", Mixed);
+
+        Assert.EndsWith($"{{{Error}}}]}}", alone, StringComparison.Ordinal);
+        Assert.Matches("^400 .*until all nodes run Graft 0.7.0", mixed);
+        Assert.Matches("^400 .*until all nodes run Graft 0.7.0", queued);
+        Assert.Equal("", await StoredAsync(server));
+    }
+
+    private static async Task<SqliteServer> StartAsync(SqlRules? rules = null)
+    {
+        SqliteServer server = await SqliteServer.StartAsync(configure: options =>
+            options.SqlRules = rules ?? RuleSets.Newest
+        );
+        await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(n CHECK (n))"]""");
+        return server;
+    }
+
+    private static async Task<string> StoredAsync(SqliteServer server)
+    {
+        string response = await server.Client.GetAsync("/db/query?q=SELECT+n+FROM+t");
+        Assert.DoesNotContain("error", response, StringComparison.Ordinal);
+        return response.Split("\"values\":") is [_, var values] ? values[..^"}]}".Length] : "";
+    }
+}
