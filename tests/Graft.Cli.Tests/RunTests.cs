@@ -43,6 +43,7 @@ public sealed class RunTests
     [InlineData("is the node's data directory, or is inside it", "--files", "node/a", "--data", "node")]
     [InlineData("the root directory can't be replicated", "--files", "/")]
     [InlineData("the path is empty", "--files", "")]
+    [InlineData("the path is empty", "--database", "")]
     [InlineData("is the whole replicated directory", "--files", "a/b", "--exclude", "a/b/")]
     public void Unusable_directories_are_refused(string reason, params string[] options)
     {

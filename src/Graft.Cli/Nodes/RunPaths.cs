@@ -67,6 +67,11 @@ internal static class RunPaths
             );
         }
 
+        if (Array.Exists(paths, static path => path.Length == 0))
+        {
+            throw Failure.Usage("--database: the path is empty", Example);
+        }
+
         if (roots.Length > 0)
         {
             Array.ForEach(paths, path => Resolve(path, "--database", part => RefuseReplicatedLink(path, part, roots)));
