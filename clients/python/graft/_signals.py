@@ -5,9 +5,12 @@ type must therefore enclose no wait, if possible, and must raise the exception a
 """
 
 import functools
-import signal
+import importlib
 import traceback
 from types import CodeType, FrameType
+
+# The wrappers in `signal` convert their results to enums, and discard a ValueError that is raised meanwhile.
+_signal = importlib.import_module("_signal")
 
 
 def is_from_handler(error: BaseException) -> bool:
@@ -18,7 +21,7 @@ def is_from_handler(error: BaseException) -> bool:
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)][1:]
     if not frames:
         return False
-    installed = {_code_of(signal.getsignal(number)) for number in signal.valid_signals()}
+    installed = {_code_of(_signal.getsignal(number)) for number in _signal.valid_signals()}
     return any(frame.f_code in installed or _has_frame_argument(frame) for frame in frames)
 
 

@@ -54,7 +54,7 @@ class Socket:
     def start_tls(self, context: ssl.SSLContext, name: str) -> None:
         deadline = time.monotonic() + NODE_TIMEOUT
         self._socket = secure = _call(
-            lambda: context.wrap_socket(self._socket, server_hostname=name.encode(), do_handshake_on_connect=False)
+            lambda: context.wrap_socket(self._socket, server_hostname=name, do_handshake_on_connect=False)
         )
         while blocked := self._attempt(_Blocked.READ, secure.do_handshake):
             self._wait_until(blocked, deadline)
