@@ -380,6 +380,18 @@ internal static class SettingCatalog
         Use = SettingUse.Nodes,
     };
 
+    internal static readonly Setting RqliteTyping = new(
+        "rqlite-typing",
+        "GRAFT_RQLITE_TYPING",
+        "--rqlite-typing",
+        "Make typing=rqlite the default of HTTP requests: convert dates, and store a string such as x'41' as a blob"
+    )
+    {
+        Use = SettingUse.Nodes,
+        IsSwitch = true,
+        Default = "false",
+    };
+
     internal static readonly Setting AllowOrigin = new(
         "allow-origin",
         "GRAFT_ALLOW_ORIGIN",
@@ -567,6 +579,7 @@ internal static class SettingCatalog
         AllowAnonymous,
         AllowHost,
         DatabaseDomain,
+        RqliteTyping,
         AllowOrigin,
         WebhookHost,
         RequireCertificate,

@@ -93,7 +93,7 @@ internal sealed class JsonResult
         : _isExact ? null
         : _ambiguousColumn is { } column
             ? throw new FormatException($"blobs or infinities in column {column} look like text; {Advice}")
-        : "an HTTP response keeps dates, blobs and whole reals exactly only if it was requested with typing=lossless";
+        : "an HTTP response keeps booleans, blobs and whole reals exactly only if requested with typing=lossless";
 
     // By default, the HTTP API writes a blob as a base64 string or an array, and an infinity as a string.
     private static bool IsAmbiguous(JsonElement cell, TableColumn column) =>

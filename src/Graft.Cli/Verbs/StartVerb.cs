@@ -121,6 +121,11 @@ internal static class StartVerb
         "off"
     );
 
+    private static readonly Option<bool> RqliteTyping = new("--rqlite-typing")
+    {
+        Description = "Convert dates and strings such as x'41' in HTTP requests and responses, as rqlite does",
+    };
+
     private static readonly Option<string?> Delay = new("--stop-delay")
     {
         Description =
@@ -165,6 +170,7 @@ internal static class StartVerb
             AllowAnonymous,
             AllowFlags.Host,
             AllowFlags.Origin,
+            RqliteTyping,
             RequireCert,
             AllowPlain,
             Election,
@@ -196,6 +202,7 @@ internal static class StartVerb
                 AllowFlags.DatabaseDomain,
                 AllowFlags.Origin,
                 AllowFlags.WebhookHost,
+                RqliteTyping,
                 RequireCert,
                 AllowPlain,
                 Bootstrap,
@@ -290,6 +297,7 @@ internal static class StartVerb
         server.Archive = ReadArchive(run);
         server.ArchiveKeyFile = run.Text(ArchiveKey, SettingCatalog.ArchiveKey);
         server.ConsoleMode = ReadPage(run);
+        server.RqliteTyping = run.IsOn(RqliteTyping, SettingCatalog.RqliteTyping);
         server.MemoryBytes = MemoryFlag.Read(run);
         server.StopDelay = ReadDelay(run);
         if (ReadKeys(run) is { } keys)

@@ -73,7 +73,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         if (statements.Count == 0)
         {
             await HttpText.WriteJsonAsync(exchange.Http, output =>
-                new AnswerWriter(output, AnswerForm.Of(exchange.Parameters, isOfQuery: true)).WriteError(null)
+                new AnswerWriter(output, exchange.FormOf(isOfQuery: true)).WriteError(null)
             );
             return;
         }
@@ -195,7 +195,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         (SqlAnswer answer, LogIndex index) = written;
         cluster.SetServedBy(exchange);
         cluster.SetIndex(exchange, index);
-        AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery);
+        AnswerForm form = exchange.FormOf(isOfQuery);
         if (exchange.WantsLines)
         {
             await RespondWithLinesAsync(exchange, form, answer, null, index);
@@ -267,7 +267,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         catch (ReadFailedException)
             when (choice.Consistency.Kind == ReadConsistencyKind.Bounded && !exchange.IsWithinCall)
         {
-            AnswerForm form = AnswerForm.Of(parameters, isOfQuery: true);
+            AnswerForm form = exchange.FormOf(isOfQuery: true);
             await HttpText.WriteJsonAsync(exchange.Http, output =>
                 new AnswerWriter(output, form).WriteError("stale read")
             );
@@ -332,10 +332,12 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         {
             SetReadHeaders(exchange, choice, applied);
             exchange.Response.ContentType = Lines;
-            await new LineWriter(
-                exchange.Response.BodyWriter,
-                AnswerForm.Of(exchange.Parameters, isOfQuery: true)
-            ).WriteAsync(pieces.Select(Reworded), choice.Name, applied.Value, exchange.Aborted);
+            await new LineWriter(exchange.Response.BodyWriter, exchange.FormOf(isOfQuery: true)).WriteAsync(
+                pieces.Select(Reworded),
+                choice.Name,
+                applied.Value,
+                exchange.Aborted
+            );
         }
     }
 
@@ -355,7 +357,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     )
     {
         SetReadHeaders(exchange, choice, applied);
-        AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery: true);
+        AnswerForm form = exchange.FormOf(isOfQuery: true);
         if (exchange.WantsLines)
         {
             await RespondWithLinesAsync(exchange, form, answer, choice.Name, applied);
@@ -463,7 +465,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         }
 
         cluster.SetServedBy(exchange);
-        AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery: false);
+        AnswerForm form = exchange.FormOf(isOfQuery: false);
         var tail = new ResponseMetadata(exchange.Elapsed, Sequence: write.Sequence);
         await HttpText.WriteJsonAsync(exchange.Http, output =>
             new AnswerWriter(output, form).Write(answer, waits ? statements : [], write.Request.AllOrNothing, tail)
@@ -564,10 +566,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             && body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'[', ..];
         return isText
             ? [SqlEncoding.ReadStatement(body, exchange.Request.ContentType)]
-            : StatementParser.Parse(
-                exchange.Reserve(body),
-                isLossless: exchange.Parameters.Find("typing") == "lossless"
-            );
+            : StatementParser.Parse(exchange.Reserve(body), exchange.Typing);
     }
 
     private static int CountOf(QueryParameters parameters, string name, int min, int max, int defaultValue) =>

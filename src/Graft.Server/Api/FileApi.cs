@@ -407,7 +407,7 @@ internal sealed class FileApi(
         exchange.Response.StatusCode = written.Answer.Refusal is null
             ? StatusCodes.Status200OK
             : StatusCodes.Status400BadRequest;
-        AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery: false);
+        AnswerForm form = exchange.FormOf(isOfQuery: false);
         await HttpText.WriteJsonAsync(exchange.Http, output =>
             new AnswerWriter(output, form).WriteError(
                 written.Answer.Refusal?.Message,

@@ -32,7 +32,7 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
             outcome = WriteOutcome.Rejected(rejected.Message);
         }
 
-        AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery: false);
+        AnswerForm form = exchange.FormOf(isOfQuery: false);
         await exchange.RespondLargeAsync(output => new AnswerWriter(output, form).Write(outcome));
     }
 

@@ -244,7 +244,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
             );
         }
 
-        AnswerForm form = AnswerForm.Of(exchange.Parameters, isOfQuery);
+        AnswerForm form = exchange.FormOf(isOfQuery);
         if (exchange.WantsLines)
         {
             // Write nothing until the statements have run, so that a failure can still set the HTTP status.

@@ -90,6 +90,22 @@ internal sealed class RequestContext(
             && Request.Headers.Accept.ToString().Contains("application/x-ndjson", StringComparison.OrdinalIgnoreCase)
         );
 
+    /// <summary>The request's <c>typing</c> option, or else the node's default.</summary>
+    internal Typing Typing =>
+        parameters.Find("typing") switch
+        {
+            "lossless" => Typing.Lossless,
+            "rqlite" => Typing.Rqlite,
+            _ => options.RqliteTyping ? Typing.Rqlite : Typing.Plain,
+        };
+
+    /// <summary>Returns the response format that the request's options and the node's settings select.</summary>
+    internal AnswerForm FormOf(bool isOfQuery) =>
+        AnswerForm.Of(parameters, isOfQuery) with
+        {
+            ConvertsDates = Typing == Typing.Rqlite,
+        };
+
     internal void SetHeader(string name, string value) => Response.Headers[name] = value;
 
     internal void SetHeader(string name, ulong value) => SetHeader(name, value.ToString(CultureInfo.InvariantCulture));

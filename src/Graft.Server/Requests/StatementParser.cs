@@ -26,18 +26,16 @@ internal static class StatementParser
     /// <param name="body">
     /// The JSON. Must not be modified afterwards, because most strings in the statements are slices of it.
     /// </param>
-    /// <param name="isLossless">
-    /// Whether a string of the form <c>x'00'</c> stays a string instead of becoming a blob.
-    /// </param>
+    /// <param name="typing">Determines the meaning of a string of the form <c>x'00'</c>.</param>
     /// <exception cref="RequestRefusedException">
-    /// The body isn't such an array, or a value can't be represented exactly.
+    /// The body isn't such an array, or a value is ambiguous or can't be represented exactly.
     /// </exception>
-    internal static IReadOnlyList<SqlStatement> Parse(ReadOnlyMemory<byte> body, bool isLossless = false)
+    internal static IReadOnlyList<SqlStatement> Parse(ReadOnlyMemory<byte> body, Typing typing = Typing.Plain)
     {
         var reader = new Utf8JsonReader(body.Span);
         try
         {
-            List<SqlStatement> statements = Read(ref reader, body, isLossless);
+            List<SqlStatement> statements = Read(ref reader, body, typing);
             if (reader.Read())
             {
                 throw new RequestRefusedException(NotJson);
@@ -59,7 +57,7 @@ internal static class StatementParser
         }
     }
 
-    private static List<SqlStatement> Read(ref Utf8JsonReader reader, ReadOnlyMemory<byte> body, bool isLossless)
+    private static List<SqlStatement> Read(ref Utf8JsonReader reader, ReadOnlyMemory<byte> body, Typing typing)
     {
         if (!reader.Read())
         {
@@ -80,7 +78,7 @@ internal static class StatementParser
                 reader.TokenType switch
                 {
                     JsonTokenType.String => SqlStatement.FromUtf8(ReadSql(ref reader, body)),
-                    JsonTokenType.StartArray => ReadStatement(ref reader, body, isLossless),
+                    JsonTokenType.StartArray => ReadStatement(ref reader, body, typing),
                     _ => throw new RequestRefusedException(NotARequest),
                 }
             );
@@ -89,7 +87,7 @@ internal static class StatementParser
         return statements;
     }
 
-    private static SqlStatement ReadStatement(ref Utf8JsonReader reader, ReadOnlyMemory<byte> body, bool isLossless)
+    private static SqlStatement ReadStatement(ref Utf8JsonReader reader, ReadOnlyMemory<byte> body, Typing typing)
     {
         if (!reader.Read() || reader.TokenType != JsonTokenType.String)
         {
@@ -103,11 +101,11 @@ internal static class StatementParser
         {
             if (reader.TokenType == JsonTokenType.StartObject)
             {
-                ReadObject(ref reader, body, isLossless, parameters, ref rows);
+                ReadObject(ref reader, body, typing, parameters, ref rows);
             }
             else
             {
-                parameters.Add(new SqlParameter(null, ReadValue(ref reader, body, isLossless)));
+                parameters.Add(new SqlParameter(null, ReadValue(ref reader, body, typing)));
             }
         }
 
@@ -143,7 +141,7 @@ internal static class StatementParser
     private static void ReadObject(
         ref Utf8JsonReader reader,
         ReadOnlyMemory<byte> body,
-        bool isLossless,
+        Typing typing,
         List<SqlParameter> parameters,
         ref long? rows
     )
@@ -166,11 +164,11 @@ internal static class StatementParser
             }
 
             isFirst = false;
-            parameters.Add(new SqlParameter(name, ReadValue(ref reader, body, isLossless)));
+            parameters.Add(new SqlParameter(name, ReadValue(ref reader, body, typing)));
         }
     }
 
-    private static SqlValue ReadValue(ref Utf8JsonReader reader, ReadOnlyMemory<byte> body, bool isLossless)
+    private static SqlValue ReadValue(ref Utf8JsonReader reader, ReadOnlyMemory<byte> body, Typing typing)
     {
         switch (reader.TokenType)
         {
@@ -198,10 +196,24 @@ internal static class StatementParser
                     );
             default:
                 ReadOnlyMemory<byte> text = ReadText(ref reader, body);
-                return !isLossless && TryReadHex(text.Span, out byte[] blob)
-                    ? SqlValue.FromBlob(blob)
-                    : SqlValue.FromText(text);
+                return typing == Typing.Lossless || !TryReadHex(text.Span, out byte[] blob) ? SqlValue.FromText(text)
+                    : typing == Typing.Rqlite ? SqlValue.FromBlob(blob)
+                    : throw Ambiguous(text.Span);
         }
+    }
+
+    // rqlite's clients send a blob in this form, but it may also be text that a user has typed.
+    private static RequestRefusedException Ambiguous(ReadOnlySpan<byte> text)
+    {
+        const int ShownMax = 40;
+        string shown = Encoding.ASCII.GetString(text[..Math.Min(text.Length, ShownMax)]);
+        return new RequestRefusedException(
+            $"ambiguous parameter {shown}{(text.Length > ShownMax ? "..." : "")}: the string could be text or a blob. "
+                + """For text, add the option typing=lossless, or send {"$text":"<base64>"}. """
+                + """For a blob, send an array of bytes or {"$blob":"<base64>"}. """
+                + "To store such strings as blobs, as rqlite does, add typing=rqlite, or start the nodes with "
+                + "--rqlite-typing"
+        );
     }
 
     private static long ReadExpectedRows(ref Utf8JsonReader reader) =>

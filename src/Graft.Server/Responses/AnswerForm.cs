@@ -24,12 +24,16 @@ internal sealed record AnswerForm
 
     internal ValueEncoding Typing { get; init; }
 
+    /// <summary>Whether the values of date columns are converted; see <see cref="RenderedTime"/>.</summary>
+    internal bool ConvertsDates { get; init; }
+
     /// <summary>Returns the query parameters that select this format of results, each after an ampersand.</summary>
     internal string ToParameters() =>
         (IsAssociative ? "&associative" : "")
         + (IsQualified ? "&qualify_columns" : "")
         + (IsOfEachStatement ? "&all_results" : "")
         + (Typing == ValueEncoding.Lossless ? "&typing=lossless" : "")
+        + (ConvertsDates ? "&typing=rqlite" : "")
         + (Typing == ValueEncoding.BlobArray ? "&blob_array" : "");
 
     internal static AnswerForm Of(QueryParameters parameters, bool isOfQuery) =>
@@ -44,5 +48,6 @@ internal sealed record AnswerForm
                 parameters.Find("typing") == "lossless" ? ValueEncoding.Lossless
                 : parameters.Has("blob_array") ? ValueEncoding.BlobArray
                 : ValueEncoding.Dialect,
+            ConvertsDates = parameters.Find("typing") == "rqlite",
         };
 }

@@ -9,6 +9,6 @@ internal enum ColumnKind
     /// <summary>BOOLEAN: integers are rendered as true or false.</summary>
     Boolean,
 
-    /// <summary>DATE, DATETIME, TIMESTAMP: see <see cref="RenderedTime"/>.</summary>
+    /// <summary>DATE, DATETIME, TIMESTAMP with <c>typing=rqlite</c>: see <see cref="RenderedTime"/>.</summary>
     Time,
 }

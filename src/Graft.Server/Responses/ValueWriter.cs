@@ -10,11 +10,11 @@ internal static class ValueWriter
     // A double, and therefore JavaScript, represents every integer up to this exactly.
     private const long SafeMax = (1L << 53) - 1;
 
-    internal static ColumnKind KindOf(SqlColumn column) =>
+    internal static ColumnKind KindOf(SqlColumn column, bool convertsDates) =>
         column.DeclaredType.ToUpperInvariant() switch
         {
             "BOOLEAN" => ColumnKind.Boolean,
-            "DATE" or "DATETIME" or "TIMESTAMP" => ColumnKind.Time,
+            "DATE" or "DATETIME" or "TIMESTAMP" when convertsDates => ColumnKind.Time,
             _ => ColumnKind.Plain,
         };
 

@@ -101,7 +101,8 @@ internal sealed class RpcApi(
             var body = new MeteredBuffer();
             if (outcome.Answer is { } answer)
             {
-                new AnswerWriter(body, new AnswerForm()).Write(answer, statements: null, isAllOrNothing: false);
+                AnswerForm form = exchange.FormOf(isOfQuery: false);
+                new AnswerWriter(body, form).Write(answer, statements: null, isAllOrNothing: false);
             }
 
             return new V1.ResolveResponse

@@ -153,6 +153,13 @@ public sealed class ServerOptions
     /// </summary>
     public IList<string> WebhookHosts { get; } = [];
 
+    /// <summary>
+    /// Whether HTTP and gRPC requests without a <c>typing</c> option convert values as rqlite does: a string parameter
+    /// such as <c>x'41'</c> is stored as a blob, and dates are returned in RFC 3339 format. Must be the same on every
+    /// node.
+    /// </summary>
+    public bool RqliteTyping { get; set; }
+
     /// <summary>The access mode of the web console, which the server hosts at <c>/ui/</c>.</summary>
     public ConsoleMode ConsoleMode { get; set; }
 

@@ -61,8 +61,6 @@ public sealed class StatementParserTests
     [InlineData("true", "1")]
     [InlineData("false", "0")]
     [InlineData("null", "NULL")]
-    [InlineData("\"x'0aFF'\"", "x'0aff'")]
-    [InlineData("\"X''\"", "x''")]
     [InlineData("\"x'0'\"", "'x''0'''")]
     [InlineData("\"x'zz'\"", "'x''zz'''")]
     [InlineData("[0,255]", "x'00ff'")]
@@ -86,12 +84,23 @@ public sealed class StatementParserTests
     public void A_tagged_text_may_hold_any_bytes() =>
         Assert.Equal([0xFF, 0x00, 0x61], Value("""{"$text":"/wBh"}""").Bytes.ToArray());
 
+    [Theory]
+    [InlineData("\"x'0aFF'\"", "x'0aFF'", "x'0aff'")]
+    [InlineData("\"X''\"", "X''", "x''")]
+    [InlineData("\"x\\u002741'\"", "x'41'", "x'41'")]
+    [InlineData("{\"a\":\"x'41'\"}", "x'41'", "x'41'")]
+    public void A_hex_string_is_refused_unless_the_typing_makes_it_text_or_a_blob(string json, string text, string blob)
+    {
+        byte[] body = Encoding.UTF8.GetBytes($"[[\"…\",{json}]]");
+
+        Assert.StartsWith($"ambiguous parameter {text}:", Refusal($"[[\"…\",{json}]]"), StringComparison.Ordinal);
+        Assert.Equal(SqlValue.FromText(text), StatementParser.Parse(body, Typing.Lossless)[0].Parameters[0].Value);
+        Assert.Equal(blob, StatementParser.Parse(body, Typing.Rqlite)[0].Parameters[0].Value.ToString());
+    }
+
     [Fact]
-    public void Lossless_mode_does_not_parse_strings_as_blobs() =>
-        Assert.Equal(
-            SqlValue.FromText("x'00'"),
-            StatementParser.Parse("""[["…","x'00'"]]"""u8.ToArray(), isLossless: true)[0].Parameters[0].Value
-        );
+    public void The_refusal_of_a_long_hex_string_is_short() =>
+        Assert.InRange(Refusal($"[[\"…\",\"x'{new string('0', 10_000)}'\"]]").Length, 1, 500);
 
     [Theory]
     [InlineData("", "invalid JSON body" + Expected)]

@@ -160,18 +160,20 @@ public sealed class AnswerWriterTests
 
         IReadOnlyList<SqlStatement> read = StatementParser.Parse(
             Encoding.UTF8.GetBytes($"[[\"…\",{row}]]"),
-            isLossless: true
+            Typing.Lossless
         );
 
         Assert.Equal(values, read[0].Parameters.Select(static parameter => parameter.Value));
     }
 
-    [Fact]
-    public void Declared_booleans_and_times_are_formatted_as_in_rqlite() =>
+    [Theory]
+    [InlineData("", """[[true,false,"2024-01-02","someday",1]]}]}""")]
+    [InlineData("typing=rqlite", """[[true,false,"2024-01-02T00:00:00Z","someday","1970-01-01T00:00:01Z"]]}]}""")]
+    public void Booleans_are_always_converted_and_times_only_on_request(string form, string expected) =>
         Assert.EndsWith(
-            """[[true,false,"2024-01-02T00:00:00Z","someday","1970-01-01T00:00:01Z"]]}]}""",
+            expected,
             Query(
-                "",
+                form,
                 Rows(
                     [
                         ("a", "BOOLEAN", "t"),

@@ -198,16 +198,18 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
         }
     }
 
-    [Fact]
-    public void The_write_header_repeats_the_format_of_the_request()
+    [Theory]
+    [InlineData("lossless")]
+    [InlineData("rqlite")]
+    public void The_write_header_repeats_the_format_of_the_request(string typing)
     {
         var context = new DefaultHttpContext();
-        context.Request.QueryString = new QueryString("?timeout=1s&typing=lossless&associative");
+        context.Request.QueryString = new QueryString($"?timeout=1s&typing={typing}&associative");
         var unknown = new UnknownOutcomeException("", new WriteId(default, 5, 2)) { IsCommitOnly = true };
 
         string header = Failures.DescribeLookup(context.Request, unknown);
 
-        Assert.Equal("session=5&sequence=2&commit&associative&typing=lossless", header);
+        Assert.Equal($"session=5&sequence=2&commit&associative&typing={typing}", header);
     }
 
     // Returns the ID that the write would have had after a timeout.
