@@ -54,9 +54,7 @@ public sealed partial class BackupsTests(Browser browser) : IDisposable
         visit.Expects = static error => error.Contains("status of 503", StringComparison.Ordinal);
         await Assertions.Expect(visit.Heading("Healthy")).ToBeVisibleAsync();
         await visit.GoAsync("#/backups", "Backups");
-        await visit.Page.RouteAsync("**/db/query?*level=linearizable*", static route =>
-            route.FulfillAsync(new() { Status = 503 })
-        );
+        await visit.Page.RouteAsync("**/api/v1/schema", static route => route.FulfillAsync(new() { Status = 503 }));
         string file = Path.Join(_archive.FullName, "shop.db");
         DatabaseFile.Make(file, new StringReader(Shop.Sql));
 

@@ -17,6 +17,8 @@ internal sealed class SchemaApi(ClusterView cluster, ISqlDatabase database, Node
     /// </summary>
     internal async Task ReadAsync(RequestContext exchange)
     {
+        await CatchUpAsync(exchange);
+
         // With thousands of tables the response is large, so reserve memory like any other large response.
         await exchange.ReserveResponseAsync(AnswerBytesMax);
 
@@ -76,6 +78,30 @@ internal sealed class SchemaApi(ClusterView cluster, ISqlDatabase database, Node
     }
 
     private ISqlDatabase DatabaseOf(RequestContext exchange) => database.Named(exchange.Parameters.Find("database"));
+
+    // Meets the request's consistency level once, so that its queries can be local. Under graft run, only a query finds
+    // the group that holds the database.
+    private async Task CatchUpAsync(RequestContext exchange)
+    {
+        ReadChoice choice = ReadChoice.Of(exchange.Parameters, cluster.IsVoter, cluster.NamedGroup);
+        var empty = new SqlQuery([new SqlStatement($"{StatementTimes.ConsolePrefix}SELECT 0 WHERE 0")]);
+        if (choice.After is { } after)
+        {
+            await WaitAsync(ReadConsistency.AtLeast(after));
+        }
+
+        await WaitAsync(choice.Consistency);
+
+        async Task WaitAsync(ReadConsistency consistency) =>
+            await DatabaseOf(exchange)
+                .QueryAsync(
+                    empty,
+                    static () => ResponseSizes.MaxUnreservedResultBytes,
+                    consistency,
+                    exchange.Timeout,
+                    exchange.Aborted
+                );
+    }
 
     private async Task<long?> SizeAsync(RequestContext exchange)
     {

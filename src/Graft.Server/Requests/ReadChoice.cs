@@ -35,7 +35,7 @@ internal readonly record struct ReadChoice(ReadConsistency Consistency, LogIndex
         TimeSpan freshness = parameters.Duration("freshness");
 
         // With only min_index, the client just wants to read its own write, and waiting for that needs no quorum.
-        if (level is null && after is { } own)
+        if (level is null && freshness <= TimeSpan.Zero && after is { } own)
         {
             return new ReadChoice(ReadConsistency.AtLeast(own), null, "at_least");
         }
@@ -47,17 +47,13 @@ internal readonly record struct ReadChoice(ReadConsistency Consistency, LogIndex
             true when after is { } least => new ReadChoice(ReadConsistency.AtLeast(least), null, "at_least"),
             true => new ReadChoice(ReadConsistency.Local, null, "none"),
 
-            // For both levels, a linearizable read sees every write acknowledged earlier by any node, so no log entry
-            // is needed.
-            _ when level is "linearizable" or "strong" => new ReadChoice(
-                ReadConsistency.Linearizable,
-                after,
-                "linearizable"
-            ),
-
             // rqlite's "weak" trusts any node that believes it is the leader. A lease read is just as cheap, and is
             // correct as long as clocks run at about the same rate.
-            _ => new ReadChoice(ReadConsistency.Lease, after, "lease"),
+            _ when level is "weak" or "lease" => new ReadChoice(ReadConsistency.Lease, after, "lease"),
+
+            // Also for "strong": a linearizable read sees every write acknowledged earlier by any node, so no log entry
+            // is needed.
+            _ => new ReadChoice(ReadConsistency.Linearizable, after, "linearizable"),
         };
     }
 }

@@ -50,18 +50,20 @@ public sealed class QueryParametersTests
     }
 
     [Theory]
-    [InlineData("", true, "lease", ReadConsistencyKind.Lease, null)]
+    [InlineData("", true, "linearizable", ReadConsistencyKind.Linearizable, null)]
+    [InlineData("", false, "linearizable", ReadConsistencyKind.Linearizable, null)]
     [InlineData("level=weak", true, "lease", ReadConsistencyKind.Lease, null)]
-    [InlineData("level=unheard-of", true, "lease", ReadConsistencyKind.Lease, null)]
+    [InlineData("level=lease", true, "lease", ReadConsistencyKind.Lease, null)]
     [InlineData("level=None", true, "none", ReadConsistencyKind.Local, null)]
     [InlineData("level=none&freshness=2s", true, "bounded", ReadConsistencyKind.Bounded, null)]
     [InlineData("level=none&freshness=1ns", true, "bounded", ReadConsistencyKind.Bounded, null)]
     [InlineData("level=none&freshness=2s&min_index=7", true, "bounded", ReadConsistencyKind.Bounded, 7UL)]
     [InlineData("level=none&min_index=7", true, "at_least", ReadConsistencyKind.AtLeast, null)]
     [InlineData("min_index=7", true, "at_least", ReadConsistencyKind.AtLeast, null)]
+    [InlineData("min_index=7&freshness=2s", true, "linearizable", ReadConsistencyKind.Linearizable, 7UL)]
     [InlineData("level=LINEARIZABLE", true, "linearizable", ReadConsistencyKind.Linearizable, null)]
     [InlineData("level=strong&min_index=7", true, "linearizable", ReadConsistencyKind.Linearizable, 7UL)]
-    [InlineData("level=auto", true, "lease", ReadConsistencyKind.Lease, null)]
+    [InlineData("level=auto", true, "linearizable", ReadConsistencyKind.Linearizable, null)]
     [InlineData("level=auto", false, "none", ReadConsistencyKind.Local, null)]
     [InlineData("level=auto&freshness=1s", false, "bounded", ReadConsistencyKind.Bounded, null)]
     public void An_rqlite_level_is_never_weakened(

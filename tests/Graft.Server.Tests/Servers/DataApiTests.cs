@@ -150,7 +150,7 @@ public sealed class DataApiTests : IAsyncLifetime
             """,
             await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
         );
-        Assert.Equal("lease", HttpCaller.Header(response, "X-Graft-Level"));
+        Assert.Equal("linearizable", HttpCaller.Header(response, "X-Graft-Level"));
     }
 
     [Theory]
@@ -330,7 +330,7 @@ public sealed class DataApiTests : IAsyncLifetime
         Assert.Equal("application/x-ndjson", response.Content.Headers.ContentType?.MediaType);
         Assert.Matches(
             "^\\{\"item\":0,\"columns\":\\[\"a\"\\],\"types\":\\[\"integer\"\\]\\}\n\\[1\\]\n"
-                + "\\{\"end\":true,\"level\":\"lease\",\"index\":\\d+\\}\n$",
+                + "\\{\"end\":true,\"level\":\"linearizable\",\"index\":\\d+\\}\n$",
             await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
         );
     }

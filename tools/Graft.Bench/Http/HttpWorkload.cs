@@ -31,7 +31,7 @@ internal sealed record HttpWorkload(string Name, string Path, IReadOnlyList<stri
         ),
         new(
             "reads",
-            "/db/query",
+            "/db/query?level=weak",
             [
                 "CREATE TABLE fixed (id INTEGER PRIMARY KEY, t TEXT)",
                 Format($"WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n WHERE i < {ReadRows}) ")

@@ -14,7 +14,7 @@ internal sealed record ReplicationArguments
 
           --workloads W,…      inserts: one row of 100 bytes per request                    (all)
                                indexes: the same with two indexes on random keys
-                               reads:   one row by a random primary key
+                               reads:   a lease read of one row by a random primary key
           --clients N,…        concurrent clients, 1 to 1024 for each value                 (1,64,1000)
           --seconds S          measurement time per round, 0.1 to 600. Each round starts    (3)
                                with a warm-up of a third of that, limited to 1 to 5 s

@@ -47,7 +47,8 @@ export default function overview(page) {
   const history = page.load(signal => get('/api/v1/metrics/history', { signal }));
   page.onLeave(onResync(timeline.reload));
   // The schema only decides whether to show the first steps, and not every user or node can read it.
-  const schema = page.load(signal => get('/api/v1/schema', { signal }).catch(() => null));
+  // A stale read, because this page must work without a quorum.
+  const schema = page.load(signal => get('/api/v1/schema', { signal, query: { level: 'none' } }).catch(() => null));
   const status = page.load(signal => get('/status', { signal }));
   const archive = watchArchive(page);
   let reign = '';

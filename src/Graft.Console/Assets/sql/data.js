@@ -2,6 +2,7 @@
 // Data access for the pages: lossless values, and only as many rows as are displayed.
 
 import { ApiError, call, consolePrefix, get, post } from '../core/api.js';
+import { live } from '../core/live.js';
 import { parseLines } from './lines.js';
 import { Writer } from './once.js';
 import { withTargets } from './rows.js';
@@ -189,7 +190,8 @@ export const knownTables = () => known;
 
 /** @param {AbortSignal} [signal] @param {boolean} [withSizes] @returns {Promise<Table[]>} */
 export async function fetchTables(signal, withSizes = false) {
-  const query = { sizes: withSizes };
+  // Without a leader, the pages still list the tables, so that the user can choose a stale read of one.
+  const query = { sizes: withSizes, ...levelOf(live.cluster?.leader === null ? 'local' : reading.level).query };
   const { tables, missing } = await get('/api/v1/schema', { signal, query, timeout: 30_000 });
   known = withTargets(tables).map(table => ({ ...table, missing }));
   return known;
