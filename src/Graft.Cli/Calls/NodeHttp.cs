@@ -93,6 +93,12 @@ internal sealed class NodeHttp : IDisposable
         try
         {
             using var request = new HttpRequestMessage(method, path) { Content = content };
+            if (_run.Selection is { Text: not null, Name: null, Id: null })
+            {
+                // The host name may start with another database's name. Under graft run, a parameter would name a file.
+                request.Headers.Add(Server.DatabaseSelector.Header, Sqlite.DatabaseNames.Default);
+            }
+
             request.Headers.Authorization = needsLogin ? await _login.ForAsync(method, path, cancellation) : null;
             HttpResponseMessage response = await _http.SendAsync(
                 request,

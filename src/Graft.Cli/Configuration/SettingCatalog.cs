@@ -374,7 +374,7 @@ internal static class SettingCatalog
         "database-domain",
         "GRAFT_DATABASE_DOMAIN",
         "--database-domain",
-        "The domain under which an HTTP request's host name selects a database, as in shop.DOMAIN"
+        "The domain under which an HTTP request's host name selects a database, as in shop.DOMAIN, or none"
     )
     {
         Use = SettingUse.Nodes,

@@ -17,7 +17,9 @@ internal static class AllowFlags
 
     internal static readonly Option<string?> DatabaseDomain = new("--database-domain")
     {
-        Description = "Let the host name NAME.DOMAIN of an HTTP request select the database NAME, as libSQL does",
+        Description =
+            "Let the host name NAME.DOMAIN of an HTTP request select the database NAME, as libSQL does; "
+            + "none ignores host names",
         HelpName = "domain",
     };
 

@@ -13,15 +13,18 @@ internal sealed class GroupSelection(GraftGrpcClientOptions options)
 
     internal bool IsNamed { get; } = !GroupNames.IsDefault(options.Database);
 
+    /// <summary>Whether the options name a database, which may be the default one.</summary>
+    internal bool IsExplicit { get; } = options.Database is not null;
+
     internal GroupId Id => new(Volatile.Read(ref _id));
 
     internal bool IsResolved => !IsNamed || Id.Value != 0;
 
-    /// <summary>Adds the selector of a named database to a request's metadata.</summary>
+    /// <summary>Adds the selector of the database to a request's metadata.</summary>
     internal Metadata AddTo(Metadata headers) =>
         [
             .. headers,
-            IsResolved
+            IsNamed && IsResolved
                 ? new Metadata.Entry(IdHeader, Id.Value.ToString(CultureInfo.InvariantCulture))
                 : new Metadata.Entry("x-namespace", options.Database!),
         ];

@@ -6,7 +6,8 @@ namespace Graft.Grpc;
 /// <summary>The gRPC channel to one node.</summary>
 internal sealed class NodeChannel(Uri address, GrpcChannel channel, GroupSelection group) : IDisposable
 {
-    internal V1.Group.GroupClient Group { get; } = group.IsNamed ? new(channel.Intercept(group.AddTo)) : new(channel);
+    internal V1.Group.GroupClient Group { get; } =
+        group.IsExplicit ? new(channel.Intercept(group.AddTo)) : new(channel);
 
     internal bool SelectsDatabase => group.IsNamed;
 

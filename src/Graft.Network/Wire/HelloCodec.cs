@@ -90,8 +90,10 @@ internal static class HelloCodec
 
         NodeAddress? target = rest.Remaining > 0 ? ReadAddress(ref rest) : null;
         log = rest.Remaining >= sizeof(ulong) ? log with { Start = rest.ReadUInt64() } : log;
+        bool hasGroupFields = rest.Remaining > sizeof(ulong);
         GroupId? group = ReadGroup(ref rest);
         ReadOnlySpan<byte> groupName = rest.ReadBytes(rest.ReadByte());
+        bool selectsByName = hasGroupFields && group is null && !rest.HasFailed;
 
         // Only call connections may omit the node id, and a running node always has an incarnation.
         bool isNode = (flags & HasNode) != 0;
@@ -118,7 +120,7 @@ internal static class HelloCodec
                 Log = log,
                 Target = target,
                 Group = group,
-                GroupName = groupName.IsEmpty ? null : Encoding.UTF8.GetString(groupName),
+                GroupName = groupName.IsEmpty && !selectsByName ? null : Encoding.UTF8.GetString(groupName),
             }
             : null;
     }

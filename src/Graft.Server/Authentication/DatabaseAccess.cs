@@ -116,6 +116,11 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
     internal async ValueTask<(GroupId Group, ILogins Logins)> SelectAsync(Hello hello, CancellationToken cancellation)
     {
         var selector = new DatabaseSelector(hello.Group is null ? hello.GroupName : null, hello.Group);
+        if (selector.Name is "")
+        {
+            return (default, HasNames ? Missing : new NoLogins());
+        }
+
         if (selector.IsDefault)
         {
             return (GraftNode.DefaultGroup, root);

@@ -24,7 +24,6 @@ internal sealed class NodeHealthCollector : IDisposable
     internal NodeHealthCollector(ClusterView cluster, MetricsPage metrics, ISqlDatabase database)
     {
         (_cluster, _backups, Database) = (cluster, new LastBackupFile(cluster.Options.DataDirectory), database);
-        HostNames = new HostNameWatch(cluster, TimeProvider.System);
         _named = new NamedDatabaseHealth(cluster, TimeProvider.System);
         cluster.Node.Runtime.Callbacks.BackedUp += () => RecordBackup(GraftNode.DefaultGroup);
         cluster.Node.Runtime.Callbacks.GroupDeleted += metrics.Forget;
@@ -45,8 +44,6 @@ internal sealed class NodeHealthCollector : IDisposable
     }
 
     internal static string Version => typeof(NodeHealthCollector).Assembly.GetName().Version?.ToString(3) ?? "";
-
-    internal HostNameWatch HostNames { get; }
 
     /// <summary>The database being reported on.</summary>
     internal ISqlDatabase Database { get; }
@@ -148,7 +145,7 @@ internal sealed class NodeHealthCollector : IDisposable
             AddressConflict = _cluster.Node.AddressConflict,
             OtherCluster = _cluster.OtherCluster,
         };
-        vitals = _named.AddTo(_memory.AddTo(HostNames.AddTo(vitals)));
+        vitals = _named.AddTo(_memory.AddTo(vitals));
         return _cluster.Archive is { } archive ? await archive.AddToAsync(vitals, status) : vitals;
     }
 

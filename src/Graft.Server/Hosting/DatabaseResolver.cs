@@ -6,9 +6,9 @@ namespace Graft.Server;
 /// <summary>Selects the database of an HTTP, libSQL or gRPC request, and logs in to it if it is a named one.</summary>
 /// <remarks>
 /// A request that names another database never reaches the default database's data. Where logins are required, only
-/// administrators learn which named databases exist.
+/// accounts of the default database learn which named databases exist.
 /// </remarks>
-internal sealed class DatabaseResolver(ApiServices node)
+internal sealed class DatabaseResolver(ApiServices node, RequestGate gate)
 {
     private readonly DatabaseAccess _access = node.Default.Logins.Databases;
     private readonly HttpLogins _missing = node.Default.Logins.For(node.Default.Logins.Databases.Missing);
@@ -77,9 +77,9 @@ internal sealed class DatabaseResolver(ApiServices node)
                 hasName ? exchange.Parameters.Databases : [],
                 exchange.Parameters.Has(DatabaseSelector.IdParameter)
             );
-            if (selector == default && (isSocket || route is { IsClusterWide: false }))
+            if (selector == default && name is null && (isSocket || route is { IsClusterWide: false }))
             {
-                node.Vitals.HostNames.Observe(exchange.Request.Host.Host);
+                RefuseIfNamedByHost(exchange);
             }
 
             return selector.IsDefault ? node.Default
@@ -102,6 +102,25 @@ internal sealed class DatabaseResolver(ApiServices node)
 
     // A libSQL client whose URL lacks the final slash requests /dev/v2/pipeline, and shows only JSON errors.
     private static bool LacksName(HttpRequest request) => request.Path.Value is "/pipeline" or "/cursor";
+
+    // The refusal follows the login, so it spares probes and reveals no name to unauthenticated clients. The lookup is
+    // local, because a quorum for each request would rule out stale reads.
+    private void RefuseIfNamedByHost(RequestContext exchange)
+    {
+        if (gate.FindHostLabel(exchange.Request) is { } label && node.Cluster.Node.NamedGroups.Find(label) is { } named)
+        {
+            // A WebSocket's close frame has space for only the first sentence.
+            exchange.PendingRefusal = new RequestRefusedException(
+                $"the host name doesn't select database '{named.Name}', because the node has no --database-domain. "
+                    + "Start all nodes with --database-domain DOMAIN to select databases by host name, or with "
+                    + "--database-domain none to ignore host names. Or select a database in the request, "
+                    + $"as with ?database={named.Name} or ?database=default"
+            )
+            {
+                Code = "INVALID_NAMESPACE",
+            };
+        }
+    }
 
     // A cluster without named databases refuses an unknown name as release 0.4.0 does, before any login.
     private async ValueTask<bool> RefuseIfSingleAsync(RequestContext exchange)

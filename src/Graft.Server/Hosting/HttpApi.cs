@@ -34,7 +34,7 @@ internal sealed class HttpApi : IAsyncDisposable
         _services = new ApiServices(options, cluster, database, alarms, logins, console.Timeline, parts, gate.Closing);
         gate.CountStreams = () => _services.ChangeSlots.Count;
         _routes = [.. _services.Default.Routes, .. RouteTable.ForNode(_services, console)];
-        _resolver = new DatabaseResolver(_services);
+        _resolver = new DatabaseResolver(_services, gate);
         cluster.Node.Runtime.Callbacks.ServeDatabases = new DatabasesApi(cluster, gate.Closing).ServeAsync;
         _names = cluster.Names;
         _audit = new RequestAudit(cluster.Node.Runtime.Events);
@@ -172,6 +172,12 @@ internal sealed class HttpApi : IAsyncDisposable
         {
             // Prometheus would report a 503 as a node that is down.
             await _services.Metrics.WriteStateAsync(exchange, state);
+            return;
+        }
+        catch (RequestRefusedException refusal)
+            when (refusal == exchange.PendingRefusal && RpcCall.IsCall(context.Request))
+        {
+            RpcCall.Refuse(context.Response, refusal);
             return;
         }
         catch (RequestRefusedException)

@@ -11,6 +11,7 @@ internal sealed class RequestGate : IDisposable
     private const int FewRequests = 2;
 
     private readonly HashSet<string> _hosts = new(StringComparer.OrdinalIgnoreCase) { "localhost" };
+    private readonly string _ownHost;
     private readonly CancellationTokenSource _closing = new();
     private readonly Lock _gate = new();
     private int _inside;
@@ -28,6 +29,7 @@ internal sealed class RequestGate : IDisposable
             _hosts.Add(advertised.Host);
         }
 
+        _ownHost = (options.Advertised ?? options.Listen).Host;
         Origins = new OriginPolicy(options.AllowedOrigins);
         Domain = new DatabaseDomain(options.DatabaseDomain);
     }
@@ -93,6 +95,26 @@ internal sealed class RequestGate : IDisposable
                 $"origin '{origin}' is not allowed. Start the node with --allow-origin {origin}, or add the origin to "
                     + "ServerOptions.AllowedOrigins"
             );
+    }
+
+    /// <summary>
+    /// Returns the first label of a request's host name, by which a client of libSQL's server may mean to select a
+    /// database. Returns null if the operator has configured the meaning of host names.
+    /// </summary>
+    internal string? FindHostLabel(HttpRequest request)
+    {
+        if (Domain.IsConfigured)
+        {
+            return null;
+        }
+
+        string host = request.Host.Host;
+        return
+            host.IndexOf('.', StringComparison.Ordinal) is > 0 and int dot
+            && !host.Equals(_ownHost, StringComparison.OrdinalIgnoreCase)
+            && !IPAddress.IsValid(host)
+            ? host[..dot]
+            : (string?)request.Headers[HranaForwarder.HostLabelHeader];
     }
 
     /// <summary>

@@ -27,6 +27,7 @@ internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetw
 
         try
         {
+            context.Request.Headers[HranaForwarder.HostLabelHeader] = gate.FindHostLabel(context.Request);
             using var body = new StreamContent(context.Request.Body);
             body.Headers.ContentLength = context.Request.ContentLength;
             return await _forwarder.ChooseAsync(_peers, NodeAuthenticator.PolicyOf(secrets)) is { } address

@@ -16,6 +16,9 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
     /// <summary>Marks a forwarded request, to prevent loops. The value is the sender's cluster ID.</summary>
     internal const string ForwardedHeader = "X-Graft-Relayed";
 
+    /// <summary>The first label of the client's host name, which a restarting node can't check itself.</summary>
+    internal const string HostLabelHeader = "X-Graft-Host-Label";
+
     /// <summary>A response header with the login policy. It also confirms that the cluster ID was checked.</summary>
     internal const string PolicyHeader = "X-Graft-Relay-Policy";
 
@@ -27,6 +30,7 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
         "Authorization",
         "X-Libsql-Client-Version",
         IdempotencyKey.Header,
+        HostLabelHeader,
         DatabaseSelector.Header,
         DatabaseSelector.BinaryHeader,
         DatabaseSelector.IdHeader,

@@ -62,7 +62,7 @@ internal sealed class RequestContext(
     internal RequestMemoryLease Memory => Call?.Exchange.Memory ?? (_memory ??= new RequestMemoryLease(bodies, Share));
 
     /// <summary>An error that only an authenticated caller may see. <see cref="Admit"/> throws it.</summary>
-    internal RequestRefusedException? PendingRefusal { private get; set; }
+    internal RequestRefusedException? PendingRefusal { get; set; }
 
     /// <summary>The named database that the request selects, or null for the default database.</summary>
     internal DatabaseLogin? Database { get; set; }

@@ -21,6 +21,7 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
     internal const string Parameter = "database";
     internal const string IdParameter = "database_id";
 
+    private const string EmptyName = "the database name is empty; specify a name, such as default";
     private const string PathPrefix = "/dev/";
 
     // "database=" in base64. Its nine bytes fill whole groups, so the rest can be decoded separately.
@@ -31,9 +32,9 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
 
     /// <summary>The error message for a missing database.</summary>
     internal string NotFound =>
-        Id is { } id
-            ? $"the database with ID {Format(id)} was dropped, or never existed; select a database by name"
-            : $"database '{Name}' not found; check the name, or create it with: graft database create {Name}";
+        Id is { } id ? $"the database with ID {Format(id)} was dropped, or never existed; select a database by name"
+        : Name is "" ? EmptyName
+        : $"database '{Name}' not found; check the name, or create it with: graft database create {Name}";
 
     internal static string Format(GroupId id) => id.Value.ToString(CultureInfo.InvariantCulture);
 
@@ -148,7 +149,7 @@ internal readonly record struct DatabaseSelector(string? Name, GroupId? Id)
 
     private DatabaseSelector With(string text)
     {
-        if ((text.Length == 0 ? "the database name is empty" : DatabaseNames.FindProblem(text)) is { } problem)
+        if ((text.Length == 0 ? EmptyName : DatabaseNames.FindProblem(text)) is { } problem)
         {
             throw new RequestRefusedException(problem);
         }

@@ -136,7 +136,8 @@ public sealed class ServerOptions
 
     /// <summary>
     /// The domain under which the host name of an HTTP request selects a database, as in libSQL's server. With
-    /// <c>db.example</c>, <c>shop.db.example</c> selects <c>shop</c>. If null, host names select nothing.
+    /// <c>db.example</c>, <c>shop.db.example</c> selects <c>shop</c>. With <c>none</c>, host names are ignored. If
+    /// null, a request that selects no database is refused if the first label of its host name is a database's name.
     /// </summary>
     /// <remarks>The domain and all names under it are allowed hosts.</remarks>
     public string? DatabaseDomain { get; set; }

@@ -26,13 +26,6 @@ internal static class DatabaseRules
         "[Back it up and drop it](quorum-loss.md#named-databases) with `--database-id`."
     );
 
-    internal static readonly ConditionKind HostName = new(
-        "database-host-name",
-        HealthQuestion.Write,
-        "In the last hour, a request used the default database, although its host name starts with another's name.",
-        "Start all nodes with `--database-domain`, or make the client select its database explicitly."
-    );
-
     internal static readonly ConditionKind OpenFiles = new(
         "open-files",
         HealthQuestion.Write,
@@ -47,16 +40,13 @@ internal static class DatabaseRules
 
     internal static readonly Fact Nameless = new("databases-unregistered");
 
-    /// <summary>A database that the host name of a recent request has named, but not selected.</summary>
-    internal static readonly Fact NamedByHost = new("database-named-by-host");
-
     /// <summary>A limit on open files that would be enough. Absent if the node's limit is.</summary>
     internal static readonly Fact FilesNeeded = new("open-files-needed");
 
     /// <summary>The size limit in bytes, or zero. Only in the report about a named database.</summary>
     internal static readonly Fact MaxBytes = new("max-size");
 
-    internal static readonly RuleSet Rules = new(Evaluate, [Size, Unfinished, Unregistered, HostName, OpenFiles]);
+    internal static readonly RuleSet Rules = new(Evaluate, [Size, Unfinished, Unregistered, OpenFiles]);
 
     private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
     {
@@ -89,18 +79,6 @@ internal static class DatabaseRules
                 "back up the data and drop the database, both with --database-id",
                 "graft help recovery"
             );
-        }
-
-        if (facts.Vitals.Select(NamedByHost.Text).OfType<string>().FirstOrDefault() is { } name)
-        {
-            string reason = $"requests for the host {name}.DOMAIN use the default database, not database {name}";
-            yield return HostName
-                .Warning(
-                    reason,
-                    "start all nodes with --database-domain DOMAIN, or make the clients select their database",
-                    "graft help databases"
-                )
-                .Announced(reason);
         }
 
         foreach ((MemberFacts member, NodeVitals vitals) in facts.Reports)

@@ -23,6 +23,7 @@ public sealed class HelloCodecTests
     [InlineData("shop", 0UL)]
     [InlineData("shop", 7UL)]
     [InlineData(null, 7UL)]
+    [InlineData("", 0UL)]
     public void A_selected_group_round_trips_without_the_optional_fields_before_it(string? name, ulong id)
     {
         byte[] bytes = new byte[WireLimits.HelloBytesMax];

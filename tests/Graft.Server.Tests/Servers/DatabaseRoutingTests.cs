@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Graft.Network;
+using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server.Tests;
 
@@ -41,8 +42,6 @@ public sealed class DatabaseRoutingTests
         {
             Assert.Matches(expected, $"{await GetAsync(server, host, path)} for {host}{path}");
         }
-
-        Assert.Null(await FindWarningAsync(server));
     }
 
     [Fact]
@@ -82,21 +81,50 @@ public sealed class DatabaseRoutingTests
         }
     }
 
-    [Fact]
-    public async Task Without_a_domain_a_host_name_selects_nothing_and_raises_a_warning()
+    [Theory]
+    [InlineData(null, "^400 .*'shop'.*--database-domain none")]
+    [InlineData("none", "row of default;")]
+    public async Task Without_a_domain_a_databases_host_name_is_refused_unless_it_is_ignored(
+        string? domain,
+        string expected
+    )
     {
-        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
-            options.AllowedHosts.Add("shop.db.example")
-        );
-        await FillAsync(server, "default", "shop");
-        Assert.Matches("^421 .*--database-domain", await GetAsync(server, "blog.db.example", Select));
-        Assert.Matches("row of default;", await GetAsync(server, "shop.db.example", $"{Select}&db=default"));
-        Assert.Matches("^200", await GetAsync(server, "shop.db.example", "/livez"));
-        Assert.Null(await FindWarningAsync(server));
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: options =>
+        {
+            options.DatabaseDomain = domain;
+            options.AllowedHosts.Add("shop.db.example");
+            options.AllowedHosts.Add("www.db.example");
+        });
+        await FillAsync(server, "default", "shop", "127");
+        (string Host, string Path, string Expected)[] cases =
+        [
+            ("shop.db.example", Select, expected),
+            ("SHOP.db.example:80", Select, expected),
+            ("shop.db.example", $"{Select}&db=default", "row of default;"),
+            ("shop.db.example", $"{Select}&database_id=1", "row of default;"),
+            ("shop.db.example", $"/dev/shop{Select}", "row of shop;"),
+            ("shop.db.example", "/livez", "^200"),
+            ("shop.db.example", "/health", "^200"),
+            ("shop.db.example", "/api/v1/cluster", "^200"),
+            ("www.db.example", Select, "row of default;"),
+            ("127.0.0.2", Select, "row of default;"),
+            ("blog.db.example", Select, "^421 .*--database-domain"),
+            ("shop.none", Select, "^421"),
+        ];
 
-        Assert.Matches("row of default;", await GetAsync(server, "shop.db.example", Select));
+        foreach ((string host, string path, string response) in cases)
+        {
+            Assert.Matches(response, $"{await GetAsync(server, host, path)} for {host}{path}");
+        }
+    }
 
-        Assert.EndsWith("not database shop", (await FindWarningAsync(server))?.Reason, StringComparison.Ordinal);
+    [Fact]
+    public void The_nodes_own_host_name_names_no_database()
+    {
+        using var gate = new RequestGate(new ServerOptions { Advertised = NodeAddress.Parse("shop.db.example:80") });
+        var context = new DefaultHttpContext { Request = { Host = new HostString("SHOP.db.example", 80) } };
+
+        Assert.Null(gate.FindHostLabel(context.Request));
     }
 
     [Fact]
@@ -142,9 +170,4 @@ public sealed class DatabaseRoutingTests
 
     private static Task<string> GetAsync(SqliteServer server, string host, string path) =>
         server.Client.AskAsync(HttpMethod.Get, path, headers: ("Host", host));
-
-    private static async Task<Condition?> FindWarningAsync(SqliteServer server) =>
-        (await server.Server.Node.Health.SampleAsync()).Health.Conditions.FirstOrDefault(static each =>
-            each.Kind == DatabaseRules.HostName
-        );
 }

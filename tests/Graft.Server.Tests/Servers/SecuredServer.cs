@@ -14,6 +14,7 @@ namespace Graft.Server.Tests;
 public sealed class SecuredServer : IAsyncLifetime
 {
     internal const string Password = "correct horse";
+    internal const string ShopHost = "shop.db.example";
 
     // Hashing is slow by design, so all accounts share one verifier, with the fewest iterations that a client accepts.
     private static readonly Verifier Hashed = Hash(iterations: 100_000);
@@ -60,6 +61,7 @@ public sealed class SecuredServer : IAsyncLifetime
         SqliteServer server = await SqliteServer.StartAsync(_servers.FirstOrDefault(), time: Time, configure: options =>
         {
             (options.SecretFile, options.LoggerFactory) = (SecretFile, Log);
+            options.AllowedHosts.Add(ShopHost);
             TestServer.BeCalm(options);
 
             // Make nodes that join after a snapshot receive the snapshot instead of the whole log.

@@ -49,16 +49,28 @@ public sealed class StartupRelayTests(SecuredServer secured) : IClassFixture<Sec
         );
     }
 
+    [Fact]
+    public async Task The_other_node_refuses_a_databases_host_name()
+    {
+        await using SqliteServer peer = await SqliteServer.StartAsync();
+        await peer.Client.PostAsync("/v1/namespaces/shop/create");
+
+        string? response = await SendAsync(peer.Server, hasSecret: false, host: "shop.db.example");
+
+        Assert.Contains("--database-domain", response, StringComparison.Ordinal);
+    }
+
     // Returns null if the request isn't forwarded.
     private async Task<string?> SendAsync(
         GraftServer peer,
         bool hasSecret,
         string? token = null,
-        TlsOptions? tls = null
+        TlsOptions? tls = null,
+        string host = "localhost"
     )
     {
         var self = new NodeAddress("127.0.0.1", 0);
-        using var gate = new RequestGate(new ServerOptions { Listen = self });
+        using var gate = new RequestGate(new ServerOptions { Listen = self, AllowedHosts = { host } });
         using var relay = new StartupRelay(
             new MembersFile("", peer.Node.Cluster.ToString(), [("n1", self), ("n2", peer.Address)]),
             gate,
@@ -68,6 +80,7 @@ public sealed class StartupRelayTests(SecuredServer secured) : IClassFixture<Sec
         using var request = new MemoryStream(Encoding.UTF8.GetBytes(Write));
         using var response = new MemoryStream();
         var context = new DefaultHttpContext { Request = { Method = "POST", Path = "/v2/pipeline" } };
+        context.Request.Host = new HostString(host);
         (context.Request.Body, context.Response.Body) = (request, response);
         context.Request.Headers.Authorization = token is null ? null : $"Bearer {token}";
         return await relay.TryServeAsync(context) ? Encoding.UTF8.GetString(response.ToArray()) : null;

@@ -61,8 +61,9 @@ export function showDatabases(databases) {
 
 /** Returns the URL of a database's page. @param {string} name @param {string} hash */
 export function addressOf(name, hash) {
-  // Under a database's host name, a URL without the parameter would open that database again.
-  const isImplied = name === 'default' && !location.hostname.startsWith(`${namedDatabase}.`.toLowerCase());
+  // Under a database's host name, a URL without the parameter would open that database, or be refused.
+  const isOfHost = [namedDatabase, ...names].some(each => location.hostname.startsWith(`${each}.`.toLowerCase()));
+  const isImplied = name === 'default' && !isOfHost;
   return `${location.pathname}${isImplied ? '' : `?db=${name}`}${hash}`;
 }
 
