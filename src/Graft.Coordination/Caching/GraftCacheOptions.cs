@@ -15,9 +15,9 @@ public sealed class GraftCacheOptions
     public long SizeLimit { get; set; } = 200 << 20;
 
     /// <summary>
-    /// The read consistency. By default, a read sees every previously acknowledged write, provided that clocks run at
-    /// about the same rate. With <see cref="ReadConsistency.Local"/>, a read contacts no other node and may miss recent
-    /// writes.
+    /// The read consistency. The default is linearizable: a read sees every previously acknowledged write.
+    /// <see cref="ReadConsistency.Lease"/> is faster, but relies on the nodes' clocks. With
+    /// <see cref="ReadConsistency.Local"/>, a read contacts no other node and may miss recent writes.
     /// </summary>
-    public ReadConsistency Consistency { get; set; } = ReadConsistency.Lease;
+    public ReadConsistency Consistency { get; set; } = ReadConsistency.Linearizable;
 }

@@ -42,6 +42,10 @@ public sealed class CacheTests
         );
 
     [Fact]
+    public void Reads_are_linearizable_by_default() =>
+        Assert.Equal(ReadConsistency.Linearizable, new GraftCacheOptions().Consistency);
+
+    [Fact]
     public void An_absolute_expiration_in_the_past_is_refused() =>
         Play(
             static async (cache, world, _) =>
