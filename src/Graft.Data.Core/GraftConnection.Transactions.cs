@@ -222,7 +222,7 @@ public sealed partial class GraftConnection
         {
             throw new InvalidOperationException(
                 "The connection can't begin a transaction while it is enlisted in one. Use the TransactionScope alone, "
-                    + "or open the connection outside the scope."
+                    + "or add Enlist=False to the connection string."
             );
         }
 

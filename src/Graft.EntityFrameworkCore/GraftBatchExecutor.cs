@@ -1,4 +1,3 @@
-using System.Transactions;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -86,11 +85,20 @@ internal sealed class GraftBatchExecutor(
     private static int ExecuteAll(IEnumerator<ModificationCommandBatch> batches, IRelationalConnection connection)
     {
         int saved = 0;
-        do
+        bool isAtomic = !batches.Current.RequiresTransaction;
+        try
         {
-            batches.Current.Execute(connection);
-            saved += batches.Current.ModificationCommands.Count;
-        } while (batches.MoveNext());
+            do
+            {
+                batches.Current.Execute(connection);
+                saved += batches.Current.ModificationCommands.Count;
+            } while (batches.MoveNext());
+        }
+        catch (Exception failure) when (saved > 0 || !isAtomic)
+        {
+            AbortEnlisted(connection, failure);
+            throw;
+        }
 
         return saved;
     }
@@ -102,19 +110,31 @@ internal sealed class GraftBatchExecutor(
     )
     {
         int saved = 0;
-        do
+        bool isAtomic = !batches.Current.RequiresTransaction;
+        try
         {
-            await batches.Current.ExecuteAsync(connection, cancellation);
-            saved += batches.Current.ModificationCommands.Count;
-        } while (batches.MoveNext());
+            do
+            {
+                await batches.Current.ExecuteAsync(connection, cancellation);
+                saved += batches.Current.ModificationCommands.Count;
+            } while (batches.MoveNext());
+        }
+        catch (Exception failure) when (saved > 0 || !isAtomic)
+        {
+            AbortEnlisted(connection, failure);
+            throw;
+        }
 
         return saved;
     }
 
+    // A scope must not commit half of a save. A savepoint could also undo the writes of the scope's other connections.
+    private static void AbortEnlisted(IRelationalConnection connection, Exception failure) =>
+        GraftRelationalConnection.FindEnlisted(connection)?.Rollback(failure);
+
     private bool NeedsTransaction(ModificationCommandBatch first, IRelationalConnection connection) =>
         connection.CurrentTransaction is null
-        && (connection as ITransactionEnlistmentManager) is not { EnlistedTransaction: not null }
-        && Transaction.Current is null
+        && GraftRelationalConnection.FindEnlisted(connection) is null
         && Database.AutoTransactionBehavior switch
         {
             AutoTransactionBehavior.Always => true,

@@ -14,13 +14,21 @@ internal sealed class GraftRelationalConnection(RelationalConnectionDependencies
     // The factory that created the current connection.
     private Func<DbConnection>? _source;
 
-    /// <summary>Whether the open connection takes part in a transaction of <c>System.Transactions</c>.</summary>
-    internal bool IsEnlisted =>
-        EnlistedTransaction is not null || (CurrentAmbientTransaction is not null && SupportsAmbientTransactions);
+    /// <summary>Gets the current scope's transaction, or null if the connection string opts out.</summary>
+    public override System.Transactions.Transaction? CurrentAmbientTransaction =>
+        base.CurrentAmbientTransaction is { } ambient
+        && new GraftConnectionStringBuilder(DbConnection.ConnectionString).Enlist
+            ? ambient
+            : null;
 
     /// <inheritdoc/>
-    protected override bool SupportsAmbientTransactions =>
-        new GraftConnectionStringBuilder(DbConnection.ConnectionString).Enlist;
+    protected override bool SupportsAmbientTransactions => true;
+
+    /// <summary>Returns the transaction of <c>System.Transactions</c> that a connection takes part in.</summary>
+    internal static System.Transactions.Transaction? FindEnlisted(IRelationalConnection connection) =>
+        connection is ITransactionEnlistmentManager manager
+            ? manager.EnlistedTransaction ?? manager.CurrentAmbientTransaction
+            : null;
 
     /// <summary>
     /// Creates a second connection to the same database, for work that is independent of the context's transaction.

@@ -35,9 +35,8 @@ internal sealed class SaveCommand(
             own.ExpectedRowCounts = expected;
         }
         else if (
-            parameterObject.Connection
-            is { CurrentTransaction: null }
-                and not GraftRelationalConnection { IsEnlisted: true }
+            parameterObject.Connection.CurrentTransaction is null
+            && GraftRelationalConnection.FindEnlisted(parameterObject.Connection) is null
         )
         {
             throw new InvalidOperationException(

@@ -84,9 +84,9 @@ public sealed class NamedDatabaseTests(NamedDatabaseTests.OwnServer fixture)
     {
         string named = await Server.CreateDatabaseAsync("scoped", Cancellation);
         using var scope = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled);
-        await using GraftConnection first = Open($"{Server.ConnectionString};Enlist=True");
+        await using GraftConnection first = Open(Server.ConnectionString);
 
-        Assert.Throws<NotSupportedException>(() => Open($"{named};Enlist=True"));
+        Assert.Throws<NotSupportedException>(() => Open(named));
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class NamedDatabaseTests(NamedDatabaseTests.OwnServer fixture)
     [Fact]
     public async Task A_transaction_scope_on_an_outdated_pool_reaches_the_new_database()
     {
-        string text = $"{await Server.CreateDatabaseAsync("rescoped", Cancellation)};Enlist=True";
+        string text = await Server.CreateDatabaseAsync("rescoped", Cancellation);
         await using GraftConnection old = Open(text);
         old.Run("CREATE TABLE t(a)");
 

@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using System.Data.Common;
 using System.Transactions;
 using Graft.Sqlite;
 
@@ -7,8 +7,6 @@ namespace Graft.Data.Tests;
 /// <summary>Tests how connections take part in the transactions of <c>System.Transactions</c>.</summary>
 public sealed class TransactionScopeTests(SharedServer server)
 {
-    private const string Enlist = "Enlist=True";
-
     [Theory]
     [InlineData(true, true)]
     [InlineData(true, false)]
@@ -22,8 +20,8 @@ public sealed class TransactionScopeTests(SharedServer server)
         using (TransactionScope scope = NewScope())
         {
             using (
-                GraftConnection first = server.Open($"{Enlist};Pooling={isPooled}"),
-                    second = server.Open(Enlist)
+                GraftConnection first = server.Open($"Pooling={isPooled}"),
+                    second = server.Open()
             )
             {
                 first.Run($"INSERT INTO {table} VALUES (1)");
@@ -59,7 +57,7 @@ public sealed class TransactionScopeTests(SharedServer server)
 
             await Assert.ThrowsAsync<TransactionAbortedException>(() => running);
             Assert.Throws<TransactionAbortedException>(() => connection.Run("INSERT INTO timed_out VALUES (2)"));
-            Assert.ThrowsAny<TransactionException>(() => server.Open(Enlist));
+            Assert.ThrowsAny<TransactionException>(() => server.Open());
         }
 
         Assert.Equal(0L, connection.Ask("SELECT count(*) FROM timed_out"));
@@ -71,7 +69,7 @@ public sealed class TransactionScopeTests(SharedServer server)
         using GraftConnection outside = server.Open();
         outside.Run("CREATE TABLE escaped(n NOT NULL)");
         using TransactionScope scope = NewScope();
-        using GraftConnection connection = server.Open(Enlist);
+        using GraftConnection connection = server.Open();
         connection.Run("INSERT INTO escaped VALUES (1)");
 
         Assert.Throws<InvalidOperationException>(() => connection.Run("COMMIT"));
@@ -91,7 +89,7 @@ public sealed class TransactionScopeTests(SharedServer server)
     public void Reopening_a_connection_does_not_change_the_state_of_its_scope(bool isPooled)
     {
         using TransactionScope scope = NewScope();
-        using GraftConnection connection = server.Open($"{Enlist};Pooling={isPooled}");
+        using GraftConnection connection = server.Open($"Pooling={isPooled}");
         connection.Run("PRAGMA recursive_triggers = ON");
         connection.Close();
         connection.Open();
@@ -112,9 +110,9 @@ public sealed class TransactionScopeTests(SharedServer server)
     public void A_distributed_transaction_is_refused()
     {
         using TransactionScope scope = NewScope();
-        using GraftConnection connection = server.Open(Enlist);
+        using GraftConnection connection = server.Open();
 
-        Assert.Throws<NotSupportedException>(() => server.Open($"{Enlist};Foreign Keys=False"));
+        Assert.Throws<NotSupportedException>(() => server.Open($"Foreign Keys=False"));
         Exception refusal = Assert.ThrowsAny<TransactionException>(() => Transaction.Current!.GetPromotedToken());
 
         Assert.Contains("Graft does not support distributed", refusal.ToString(), StringComparison.Ordinal);
@@ -122,26 +120,69 @@ public sealed class TransactionScopeTests(SharedServer server)
     }
 
     [Fact]
-    public void By_default_a_scope_is_ignored_with_one_warning()
+    public void Enlist_False_ignores_the_scope()
     {
-        const string Settings = "Application Name=ignores scopes";
-        using var warnings = new Warnings();
-        Trace.Listeners.Add(warnings);
-
         using (NewScope())
         {
-            using GraftConnection connection = server.Open(Settings);
+            using GraftConnection connection = server.Open("Enlist=False");
             connection.Run("CREATE TABLE unscoped(n)");
-            server.Open(Settings).Dispose();
-            server.Open("Enlist=False").Dispose();
         }
 
-        Trace.Listeners.Remove(warnings);
-        Assert.Contains("Add Enlist=True", Assert.Single(warnings.Lines), StringComparison.Ordinal);
-        using TransactionScope completed = NewScope();
-        completed.Complete();
-        using GraftConnection later = server.Open(Settings);
+        using GraftConnection later = server.Open();
         Assert.Equal(0L, later.Ask("SELECT count(*) FROM unscoped"));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Parallel_connections_and_the_commands_of_a_data_source_join_the_scope(bool completes)
+    {
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        await using var source = new GraftDataSource(server.ConnectionString);
+        await using GraftConnection outside = server.Open();
+        string insert = $"INSERT INTO parallel_{completes} VALUES (1)";
+        outside.Run($"CREATE TABLE parallel_{completes}(n)");
+
+        using (TransactionScope scope = NewScope())
+        {
+            await Parallel.ForAsync(0, 8, cancellation, async (_, token) =>
+            {
+                await using GraftConnection connection = await source.OpenConnectionAsync(token);
+                await connection.SendAsync(insert, token);
+            });
+            await using DbCommand command = source.CreateCommand(insert);
+            await command.ExecuteNonQueryAsync(cancellation);
+            await using DbBatch batch = source.CreateBatch();
+            batch.BatchCommands.Add(batch.CreateBatchCommand());
+            batch.BatchCommands[0].CommandText = insert;
+            await batch.ExecuteNonQueryAsync(cancellation);
+            if (completes)
+            {
+                scope.Complete();
+            }
+        }
+
+        Assert.Equal(completes ? 10L : 0L, outside.Ask($"SELECT count(*) FROM parallel_{completes}"));
+    }
+
+    [Fact]
+    public void Synchronous_calls_join_a_scope_without_async_flow()
+    {
+        using var source = new GraftDataSource(server.ConnectionString);
+        using GraftConnection outside = server.Open();
+        outside.Run("CREATE TABLE unflowed(n)");
+
+        using (new TransactionScope(TransactionScopeOption.Required, TimeSpan.Zero))
+        {
+            using GraftConnection connection = server.Open();
+            connection.Run("INSERT INTO unflowed VALUES (1)");
+            using DbBatch batch = source.CreateBatch();
+            batch.BatchCommands.Add(batch.CreateBatchCommand());
+            batch.BatchCommands[0].CommandText = "INSERT INTO unflowed VALUES (2)";
+            batch.ExecuteNonQuery();
+        }
+
+        Assert.Equal(0L, outside.Ask("SELECT count(*) FROM unflowed"));
     }
 
     [Fact]
@@ -179,22 +220,4 @@ public sealed class TransactionScopeTests(SharedServer server)
 
     private static TransactionScope NewScope() =>
         new(TransactionScopeOption.Required, TimeSpan.Zero, TransactionScopeAsyncFlowOption.Enabled);
-
-    // Ignores the messages of other tests.
-    private sealed class Warnings : TraceListener
-    {
-        private readonly int _thread = Environment.CurrentManagedThreadId;
-
-        internal List<string?> Lines { get; } = [];
-
-        public override void Write(string? message) { }
-
-        public override void WriteLine(string? message)
-        {
-            if (Environment.CurrentManagedThreadId == _thread)
-            {
-                Lines.Add(message);
-            }
-        }
-    }
 }

@@ -15,7 +15,6 @@ internal static class NHibernateScenario
 {
     internal static string Run(string connectionString)
     {
-        connectionString += ";Enlist=True";
         Configuration configuration = new Configuration().DataBaseIntegration(database =>
         {
             database.ConnectionString = connectionString;

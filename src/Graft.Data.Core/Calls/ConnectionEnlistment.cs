@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Transactions;
 using Graft.Sqlite;
 
@@ -8,8 +6,6 @@ namespace Graft.Data;
 /// <summary>Tracks the <see cref="Transaction"/> in which a connection is enlisted.</summary>
 internal sealed class ConnectionEnlistment
 {
-    private static readonly ConcurrentDictionary<string, bool> Warned = new(StringComparer.Ordinal);
-
     private Transaction? _transaction;
     private EnlistedTransaction? _shared;
 
@@ -34,26 +30,6 @@ internal sealed class ConnectionEnlistment
 
             return _shared;
         }
-    }
-
-    /// <summary>Returns the transaction for a connection that is opening. Must run on the caller's thread.</summary>
-    internal static Transaction? FindAmbient(GraftConnectionStringBuilder settings)
-    {
-        if (settings.ShouldSerialize(Keyword.Enlist.Name))
-        {
-            return settings.Enlist ? Transaction.Current : null;
-        }
-
-        if (CurrentOrNull() is not null && Warned.TryAdd(settings.ConnectionString, true))
-        {
-            Warn(
-                $"Graft.Data: a connection to {settings.Host} ignores the current TransactionScope, so the scope "
-                    + "can't roll back its writes. Add Enlist=True to the connection string to take part in the "
-                    + "scope, or Enlist=False to turn off this warning."
-            );
-        }
-
-        return null;
     }
 
     /// <summary>Creates the session of a connection that is opening, without changing a transaction's state.</summary>
@@ -91,16 +67,6 @@ internal sealed class ConnectionEnlistment
 
     /// <summary>Detaches the connection. The transaction continues.</summary>
     internal void Clear() => (_transaction, _shared) = (null, null);
-
-    // The provider has no logger, and the default trace listener writes only to a debugger.
-    private static void Warn(string message)
-    {
-        Trace.TraceWarning(message);
-        if (Trace.Listeners is [DefaultTraceListener])
-        {
-            Console.Error.WriteLine($"warning: {message}");
-        }
-    }
 
     private static Transaction? CurrentOrNull()
     {

@@ -21,7 +21,7 @@ internal sealed class EnlistedTransaction : IPromotableSinglePhaseNotification
     private const string NotDistributed =
         "Graft does not support distributed transactions. All connections in a transaction must use the same cluster, "
         + "database, credentials and Foreign Keys setting. Use a separate TransactionScope for the other connection "
-        + "or resource.";
+        + "or resource, or add Enlist=False to its connection string.";
 
     private static readonly ConcurrentDictionary<Transaction, Lazy<EnlistedTransaction>> Active = new();
 

@@ -3,6 +3,7 @@ using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Graft.Network;
+using Graft.Sqlite;
 
 namespace Graft.Data;
 
@@ -17,6 +18,13 @@ namespace Graft.Data;
 public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
 #pragma warning restore CA1010
 {
+    // An application that lacks its tenant's name must not reach the default database.
+    private const string EmptyDatabase =
+        "The database name in the connection string is empty. Specify a name, or omit the keyword 'Database' to use "
+        + "the default database.";
+
+    private bool _isParsing;
+
     /// <summary>Creates an empty builder.</summary>
     public GraftConnectionStringBuilder() { }
 
@@ -24,6 +32,27 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
     /// <param name="connectionString">The connection string.</param>
     /// <exception cref="ArgumentException">The string contains an unknown keyword or an invalid value.</exception>
     public GraftConnectionStringBuilder(string? connectionString) => ConnectionString = connectionString;
+
+    /// <summary>Gets or sets the connection string.</summary>
+    /// <exception cref="ArgumentException">The string contains an unknown keyword or an invalid value.</exception>
+    [AllowNull]
+    public new string ConnectionString
+    {
+        get => base.ConnectionString;
+        set
+        {
+            // The base class reports "Database=" as a call to Remove, and its setter isn't virtual.
+            _isParsing = true;
+            try
+            {
+                base.ConnectionString = value;
+            }
+            finally
+            {
+                _isParsing = false;
+            }
+        }
+    }
 
     /// <summary>
     /// Gets or sets the comma-separated node addresses. One reachable node is enough, because the client discovers the
@@ -43,11 +72,12 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
         set => Set(Keyword.Port, value.ToString(CultureInfo.InvariantCulture));
     }
 
-    /// <summary>Gets or sets the name of the database, or empty for the default one.</summary>
+    /// <summary>Gets or sets the name of the database. The default is <c>default</c>, which null restores.</summary>
+    /// <exception cref="ArgumentException">The name is empty or invalid.</exception>
     [AllowNull]
     public string Database
     {
-        get => Text(Keyword.Database) ?? "";
+        get => Text(Keyword.Database) ?? DatabaseNames.Default;
         set => Set(Keyword.Database, value);
     }
 
@@ -61,11 +91,11 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
 
     /// <summary>
     /// Gets or sets whether opening a connection enlists it in the current <c>TransactionScope</c>. The default is
-    /// false.
+    /// true.
     /// </summary>
     public bool Enlist
     {
-        get => Value(Keyword.Enlist) is true;
+        get => Value(Keyword.Enlist) as bool? ?? true;
         set => Set(Keyword.Enlist, value.ToString());
     }
 
@@ -191,17 +221,20 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
     /// <summary>Gets all keywords, including those that are not set.</summary>
     public override ICollection Keys => Keyword.All.Select(static keyword => keyword.Name).ToArray();
 
-    /// <summary>Gets the values of <see cref="Keys"/>, with an empty string for each keyword that is not set.</summary>
-    public override ICollection Values => Keyword.All.Select(keyword => Text(keyword) ?? "").ToArray();
+    /// <summary>Gets the values of <see cref="Keys"/>, as the indexer returns them.</summary>
+    public override ICollection Values => Keyword.All.Select(keyword => this[keyword.Name]).ToArray();
 
-    /// <summary>Gets or sets a keyword's value as a string, which is empty if the keyword is not set.</summary>
+    /// <summary>
+    /// Gets or sets a keyword's value as a string. If the keyword is not set, the value is empty, except that of
+    /// <see cref="Database"/>.
+    /// </summary>
     /// <param name="keyword">The keyword or any of its aliases.</param>
     /// <exception cref="ArgumentException">The keyword is unknown or the value is invalid.</exception>
     [AllowNull]
     public override object this[string keyword]
     {
-        get => Text(Known(keyword)) ?? "";
-        set => Set(Known(keyword), System.Convert.ToString(value, CultureInfo.InvariantCulture));
+        get => Known(keyword) is var known && known == Keyword.Database ? Database : Text(known) ?? "";
+        set => Set(Known(keyword), value is null ? null : System.Convert.ToString(value, CultureInfo.InvariantCulture));
     }
 
     /// <summary>Whether a database other than the default one is selected.</summary>
@@ -214,7 +247,13 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
     public override bool ContainsKey(string keyword) => Keyword.Find(keyword) is not null;
 
     /// <inheritdoc/>
-    public override bool Remove(string keyword) => Keyword.Find(keyword) is { } known && base.Remove(known.Name);
+    public override bool Remove(string keyword) =>
+        Keyword.Find(keyword) is { } known
+        && (
+            _isParsing && known == Keyword.Database
+                ? throw new ArgumentException(EmptyDatabase, nameof(keyword))
+                : base.Remove(known.Name)
+        );
 
     /// <inheritdoc/>
     public override bool ShouldSerialize(string keyword) =>
@@ -255,6 +294,11 @@ public sealed class GraftConnectionStringBuilder : DbConnectionStringBuilder
     {
         if (string.IsNullOrWhiteSpace(text))
         {
+            if (text is not null && keyword == Keyword.Database)
+            {
+                throw new ArgumentException(EmptyDatabase, nameof(text));
+            }
+
             base.Remove(keyword.Name);
         }
         else if (keyword.Read(text) is null)

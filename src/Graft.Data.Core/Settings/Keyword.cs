@@ -31,7 +31,7 @@ internal sealed record Keyword(
 
     internal static readonly Keyword Database = new(
         "Database",
-        "The named database to use instead of the default one",
+        "The database to use. An empty name is an error",
         GroupNames.Syntax,
         static text => GroupNames.IsValid(text) ? text : null,
         "Initial Catalog"

@@ -135,6 +135,8 @@ public class TransactionTests(TransactionTests.Setup setup) : TransactionTestBas
 
     protected override bool DirtyReadsOccur => false;
 
+    protected override bool AmbientTransactionsSupported => true;
+
     protected override DbContext CreateContextWithConnectionString() =>
         new(
             Fixture
@@ -146,10 +148,6 @@ public class TransactionTests(TransactionTests.Setup setup) : TransactionTestBas
     public class Setup : TransactionFixtureBase
     {
         protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
-
-        public override DbContextOptionsBuilder AddOptions(DbContextOptionsBuilder builder) =>
-            base.AddOptions(builder)
-                .ConfigureWarnings(warnings => warnings.Log(RelationalEventId.AmbientTransactionWarning));
 
         public override async Task ReseedAsync()
         {
