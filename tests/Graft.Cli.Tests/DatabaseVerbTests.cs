@@ -71,6 +71,25 @@ public sealed class DatabaseVerbTests(ImportServer server) : IClassFixture<Impor
         Assert.Contains("the foreign key check omits", usual.Out, StringComparison.Ordinal);
     }
 
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task Doctor_warns_about_a_named_database_without_the_write_lock()
+    {
+        const string Command = "graft configuration set write-lock=5s --database unlocked";
+        await server.RunAsync(0, "database", "create", "unlocked");
+        await server.RunAsync(0, "configuration", "set", "write-lock=0", "--database", "unlocked");
+
+        TestTerminal all = await server.RunAsync(Findings, "doctor", "--strict");
+        TestTerminal named = await server.RunAsync(Findings, "doctor", "--strict", "--database", "unlocked");
+        await server.RunAsync(0, Command.Split(' ')[1..]);
+        TestTerminal after = await server.RunAsync(Findings, "doctor", "--strict");
+
+        Assert.All([all.Out, named.Out], static text =>
+            Assert.Matches($"warn  write-lock is off in database unlocked:(?s:.*)run: {Command}", text)
+        );
+        Assert.DoesNotContain("write-lock is off", after.Out, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("status")]
     [InlineData("doctor")]

@@ -220,6 +220,13 @@ public sealed class ReplicationTests : IDisposable
             StringComparison.Ordinal
         );
 
+    [Fact]
+    public void Doctor_warns_if_the_write_lock_is_off() =>
+        Assert.Matches(
+            "warn  write-lock is off(?s:.*)run: graft configuration set write-lock=5s",
+            $"{Check(new NodeVitals { ClusterSettings = "write-time-limit=60000 write-lock=0" })}"
+        );
+
     private static Checks Check(params NodeVitals[] nodes)
     {
         ClusterFacts facts = SampleHealth.Facts("n0 n1 n2", nodes);

@@ -3,9 +3,49 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>Mentions optional SQL features and settings. The notes have no bearing on the cluster's health.</summary>
+/// <summary>Mentions optional SQL features and settings, and warns if transactions take no write lock.</summary>
 internal static class SettingNotes
 {
+    // Each database without a leader takes a whole timeout, and a cluster can have a thousand.
+    private static readonly TimeSpan NamedTimeMax = TimeSpan.FromSeconds(30);
+
+    /// <summary>Checks the write lock of the specified named database, or else of all of them.</summary>
+    internal static async Task AddNamedAsync(Checks checks, Invocation run, CancellationToken cancellation)
+    {
+        string[] names =
+            run.ForSpecifiedDatabase().Database is { } specified && !DatabaseNames.IsDefault(specified)
+                ? [specified]
+                : await GroupLabels.FindOmittedAsync(run.ForSpecifiedDatabase(), null, cancellation);
+        long start = run.Terminal.Time.GetTimestamp();
+        int skipped = 0;
+        foreach (string name in names)
+        {
+            // A user who may not list the databases gets labels instead of names.
+            ClusterSettings? settings =
+                GroupNames.IsValid(name) && run.Terminal.Time.GetElapsedTime(start) < NamedTimeMax
+                    ? await TryQueryAsync(run.ForDatabase(name), cancellation)
+                    : null;
+            if (settings is null)
+            {
+                skipped++;
+            }
+            else if (settings[ClusterSetting.WriteLock] == TimeSpan.Zero)
+            {
+                AddOff(checks, ClusterSetting.WriteLock, name, run.Seeds.CommandSuffix);
+            }
+        }
+
+        if (skipped > 0)
+        {
+            checks.Add(
+                CheckLevel.Ok,
+                $"the write-lock check omits {Words.Count(skipped, "named database")} that could not be queried",
+                "to check one:",
+                $"graft doctor --database NAME{run.Seeds.CommandSuffix}"
+            );
+        }
+    }
+
     internal static void Add(Checks checks, ClusterFacts facts)
     {
         // The settings don't affect the files of an application under graft run.
@@ -25,12 +65,7 @@ internal static class SettingNotes
                 )
             )
             {
-                checks.Add(
-                    CheckLevel.Ok,
-                    $"{off.Key} is off: {off.WhenOff}",
-                    "to use the default of new clusters:",
-                    off.EnableCommand + facts.CommandSuffix
-                );
+                AddOff(checks, off, database: null, facts.CommandSuffix);
             }
         }
 
@@ -43,8 +78,8 @@ internal static class SettingNotes
         )
         {
             checks.Add(
-                CheckLevel.Ok,
-                "the cluster replicates statements",
+                CheckLevel.Warn,
+                "the cluster replicates statements, so transactions take no write lock",
                 "switch to effects replication, in which only the leader runs SQL:",
                 $"graft configuration set replication=effects --dry-run{facts.CommandSuffix}"
             );
@@ -57,6 +92,29 @@ internal static class SettingNotes
                 $"row changes are on ({ReplicatedSettings.Changes.Read(on)}), and "
                     + $"{Words.Bytes(on.ChangesBytes ?? 0)} are retained"
             );
+        }
+    }
+
+    private static void AddOff(Checks checks, ClusterSetting off, string? database, string suffix) =>
+        checks.Add(
+            off == ClusterSetting.WriteLock ? CheckLevel.Warn : CheckLevel.Ok,
+            $"{off.Key} is off{(database is null ? "" : $" in database {database}")}: {off.WhenOff}",
+            "to use the default of new clusters:",
+            off.EnableCommand + DatabaseNames.FlagOf(database) + suffix
+        );
+
+    private static async Task<ClusterSettings?> TryQueryAsync(Invocation run, CancellationToken cancellation)
+    {
+        try
+        {
+            await using var connection = new Connection(run);
+            return ReplicatedSettings.DurationsIn(
+                await ClusterTimeZone.QueryLeaderVitalsAsync(run, connection, cancellation)
+            );
+        }
+        catch (FailureException) when (!cancellation.IsCancellationRequested)
+        {
+            return null;
         }
     }
 }

@@ -66,6 +66,11 @@ internal static class DoctorVerb
             {
                 await Connection.CheckDatabaseAsync(run, cancellation);
                 bool servesSql = await ClusterChecks.AddAsync(checks, run, connection, oldest, cancellation);
+                if (servesSql)
+                {
+                    await SettingNotes.AddNamedAsync(checks, run, cancellation);
+                }
+
                 if (servesSql && keyLimit is { } limit)
                 {
                     await ForeignKeyChecks.AddSelectedAsync(checks, run, connection, limit, cancellation);
