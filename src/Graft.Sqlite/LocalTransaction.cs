@@ -15,6 +15,8 @@ internal sealed class LocalTransaction(SqliteDatabase database, OpenTransaction 
 
     public SqlFailure? WhyBroken => open.WhyBroken;
 
+    public void SetLockTimeout(TimeSpan? timeout) => open.LockTimeout = timeout ?? open.Options.LockTimeout;
+
     public async ValueTask<SqlAnswer> ExecuteAsync(
         SqlRequest request,
         int answerBytesMax,

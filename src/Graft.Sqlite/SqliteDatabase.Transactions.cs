@@ -69,7 +69,8 @@ public sealed partial class SqliteDatabase
     )
     {
         CallerContext.Leave();
-        options ??= new SqlTransactionOptions();
+        options = SqlTransactionOptions.Validate(options);
+        options = timeout > TimeSpan.Zero ? options with { LockTimeout = timeout } : options;
         await AgreeBeforeAsync(timeout, cancellation);
         OpenTransaction? open = null;
         RejectedException? rejection = null;
@@ -83,10 +84,7 @@ public sealed partial class SqliteDatabase
         try
         {
             // Wait for the lock outside the read, which has its own timeout.
-            open ??= await Machine.Transactions.BeginAsync(
-                timeout > TimeSpan.Zero ? options with { LockTimeout = timeout } : options,
-                cancellation
-            );
+            open ??= await Machine.Transactions.BeginAsync(options, cancellation);
         }
         catch (Exception failure) when (failure is SqliteException or InvalidOperationException)
         {
@@ -128,7 +126,7 @@ public sealed partial class SqliteDatabase
 
     /// <summary>
     /// Runs a function in a transaction and commits it. On a conflict with concurrent writes, runs the function again
-    /// in a new transaction that takes the write lock, or after a short pause if the cluster's lock is off.
+    /// in a new transaction that begins with the write lock, or after a short pause if the cluster's lock is off.
     /// </summary>
     /// <param name="work">
     /// The function to run. It may run several times, so avoid side effects outside the transaction. The function may
@@ -165,7 +163,7 @@ public sealed partial class SqliteDatabase
             }
             catch (TransactionConflictException) when (attempts < attemptsMax)
             {
-                options = (options ?? new SqlTransactionOptions()) with { TakesWriteLock = true };
+                options = (options ?? new SqlTransactionOptions()) with { TakesWriteLock = true, IsOptimistic = false };
                 if (!Machine.Transactions.Locks(options))
                 {
                     await Machine.Time.PauseAsync(Machine.Transactions.PauseAfter(attempts), cancellation);

@@ -15,7 +15,7 @@ public sealed class PlainInsertTimeTests
         {
             SqliteDatabase database = world.DatabaseAt("a");
             await database.ExecuteAsync(Request("CREATE TABLE t(id INTEGER PRIMARY KEY, at); CREATE TABLE u(at)"));
-            await using SqlTransaction optimistic = await database.BeginAsync();
+            await using SqlTransaction optimistic = await database.BeginAsync(new() { IsOptimistic = true });
             await optimistic.ExecuteAsync(Request("INSERT INTO t(at) VALUES (0)"));
             await using SqlTransaction holder = await database.BeginAsync(new() { TakesWriteLock = true });
 

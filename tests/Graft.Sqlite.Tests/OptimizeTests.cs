@@ -107,7 +107,8 @@ public sealed class OptimizeTests
             {
                 await WriteAsync(at("a"), Create + Fill("i, 1", 100));
                 await at("a").SetClusterSettingAsync(ClusterSetting.OptimizeInterval, Interval);
-                SqlTransaction open = await at("a").BeginAsync(Locking with { TakesWriteLock = takesLock });
+                SqlTransaction open = await at("a")
+                    .BeginAsync(Locking with { TakesWriteLock = takesLock, IsOptimistic = !takesLock });
                 await RunAsync(open, Add);
 
                 await world.World.DelayAsync(3 * Limit);

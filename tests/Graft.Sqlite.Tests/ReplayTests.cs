@@ -160,6 +160,7 @@ public sealed class ReplayTests
                 if (_random.Chance(200))
                 {
                     await using SqlTransaction transaction = await database.BeginAsync(
+                        LockCluster.Optimistic,
                         cancellation: CancellationToken.None
                     );
                     await transaction.ExecuteAsync(_draws.Request(), CancellationToken.None);

@@ -57,7 +57,7 @@ public sealed class UuidTests
             {
                 await WriteAsync(at("a"), Create);
                 await using SqlTransaction transaction = await at(node)
-                    .BeginAsync(new SqlTransactionOptions { TakesWriteLock = locks });
+                    .BeginAsync(new SqlTransactionOptions { TakesWriteLock = locks, IsOptimistic = !locks });
                 var returned = new List<string>();
 
                 for (int i = 0; i < 4; i++)

@@ -44,10 +44,10 @@ public sealed class WorkTests
 
     [Fact]
     [Trait("Tier", "All")]
-    public void An_open_transaction_takes_as_much_work_as_before() =>
+    public void An_optimistic_transaction_takes_as_much_work_as_before() =>
         Expect(new Work(Pieces: 58, Flushes: 3, Bytes: IsDebug ? 55_000 : 44_800), static async database =>
         {
-            await using SqlTransaction transaction = await database.BeginAsync();
+            await using SqlTransaction transaction = await database.BeginAsync(LockCluster.Optimistic);
             await transaction.ExecuteAsync(Read);
             await transaction.ExecuteAsync(Update);
             await transaction.CommitAsync();

@@ -236,6 +236,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         bool isOfQuery
     )
     {
+        transaction.SetLockTimeout(exchange.Parameters.Duration("timeout") > TimeSpan.Zero ? exchange.Timeout : null);
         if (request.AllOrNothing)
         {
             await transaction.ExecuteAsync(
@@ -334,8 +335,16 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
             IsReadOnly = parameters.Has("readonly"),
             TimeLimit = parameters.TimeLimit(),
             TakesWriteLock = parameters.Has("lock"),
+            IsOptimistic = parameters.Has("optimistic"),
             LockTimeout = exchange.Timeout,
         };
+        if (options is { TakesWriteLock: true, IsOptimistic: true })
+        {
+            throw new RequestRefusedException(
+                "lock can't be combined with optimistic, which never takes the write lock; remove one of them"
+            );
+        }
+
         TimeSpan idle = parameters.Duration("idle");
         return idle > TimeSpan.Zero ? options with { IdleMax = idle } : options;
     }

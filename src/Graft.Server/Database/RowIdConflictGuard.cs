@@ -88,6 +88,7 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database, UnconfirmedRes
                 Sender = request.Sender,
                 IsSingleRequest = true,
                 TakesWriteLock = takesLock,
+                IsOptimistic = !takesLock,
 
                 // A long insert must run only once, as a plain write.
                 StepBudget = WriteAllowance.Enforced(request.StepBudget),

@@ -20,6 +20,9 @@ internal interface ITransactionHost
     /// <inheritdoc cref="SqlTransaction.CommitAnswer"/>
     SqlAnswer? CommitAnswer { get; }
 
+    /// <summary>Limits later statements' wait for the write lock. Null restores the transaction's own limit.</summary>
+    void SetLockTimeout(TimeSpan? timeout);
+
     /// <inheritdoc cref="SqlTransaction.ExecuteAsync(SqlRequest, int, CancellationToken)"/>
     ValueTask<SqlAnswer> ExecuteAsync(SqlRequest request, int answerBytesMax, CancellationToken cancellation);
 

@@ -78,7 +78,7 @@ internal readonly record struct RemoteCall(
                 (options.IsReadOnly ? ReadOnly : 0)
                 | (options.ForeignKeysOff ? ForeignKeysOff : 0)
                 | (options.TakesWriteLock ? TakesWriteLock : 0)
-                | (options.LocksAtFirstWrite ? LocksAtFirstWrite : 0)
+                | (options.UsesWriteLock ? LocksAtFirstWrite : 0)
             )
         );
         writer.WriteNumber(WriteAllowance.Encode(options.StepBudget, options.TimeLimit));
@@ -100,7 +100,7 @@ internal readonly record struct RemoteCall(
             IsReadOnly = (flags & ReadOnly) != 0,
             ForeignKeysOff = (flags & ForeignKeysOff) != 0,
             TakesWriteLock = (flags & TakesWriteLock) != 0,
-            LocksAtFirstWrite = (flags & LocksAtFirstWrite) != 0,
+            IsOptimistic = (flags & (TakesWriteLock | LocksAtFirstWrite)) == 0,
             StepBudget = reader.ReadNumber("a step budget", 0, long.MaxValue),
             IdleMax = TimeSpan.FromMilliseconds(reader.ReadNumber("an idle timeout", 0, MillisecondsMax), 0),
             LifeMax = TimeSpan.FromMilliseconds(reader.ReadNumber("a maximum lifetime", 0, MillisecondsMax), 0),

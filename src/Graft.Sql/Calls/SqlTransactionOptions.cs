@@ -58,7 +58,7 @@ public sealed record SqlTransactionOptions
 
     /// <summary>
     /// Whether the transaction waits for the cluster's write lock when it begins, like <c>BEGIN IMMEDIATE</c> in
-    /// SQLite. Other writes then wait for the transaction, so that its commit has no conflict.
+    /// SQLite, instead of at its first write. Other writes then can't change what the transaction has read.
     /// </summary>
     /// <remarks>
     /// If the wait times out, the transaction fails to begin with <c>SQLITE_BUSY</c>. A transaction that is idle for
@@ -66,6 +66,13 @@ public sealed record SqlTransactionOptions
     /// option is ignored if that setting is zero, and for read-only transactions and accounts.
     /// </remarks>
     public bool TakesWriteLock { get; init; }
+
+    /// <summary>
+    /// Whether the transaction never takes the write lock, like <c>BEGIN CONCURRENT</c>. It then blocks no other
+    /// writer, but its commit can have a conflict, and its generated rowids and times don't follow the commit order.
+    /// Can't be combined with <see cref="TakesWriteLock"/>.
+    /// </summary>
+    public bool IsOptimistic { get; init; }
 
     /// <summary>
     /// Whether the transaction begins with <see cref="ReadConsistency.Lease"/>, which saves a round trip to a quorum.
@@ -79,8 +86,8 @@ public sealed record SqlTransactionOptions
     /// <summary>The consistency of the transaction's snapshot.</summary>
     internal ReadConsistency Consistency => UsesLease ? ReadConsistency.Lease : ReadConsistency.Linearizable;
 
-    /// <summary>Whether the transaction takes the write lock at its first write, like a plain <c>BEGIN</c>.</summary>
-    internal bool LocksAtFirstWrite { get; init; }
+    /// <summary>Whether the transaction asks for the write lock, at the latest at its first write.</summary>
+    internal bool UsesWriteLock => !IsOptimistic && !IsReadOnly;
 
     /// <summary>Runs each wait for the write lock that happens during a statement; null to run it directly.</summary>
     internal Func<Func<CancellationToken, Task>, CancellationToken, Task>? RunLockWait { get; init; }
@@ -110,4 +117,15 @@ public sealed record SqlTransactionOptions
     /// account.
     /// </summary>
     internal bool IsCommittedElsewhere { get; init; }
+
+    /// <summary>Returns a caller's options, or the defaults for null.</summary>
+    /// <exception cref="ArgumentException">The options contradict each other.</exception>
+    internal static SqlTransactionOptions Validate(SqlTransactionOptions? options) =>
+        options is { IsOptimistic: true, TakesWriteLock: true }
+            ? throw new ArgumentException(
+                $"An optimistic transaction can't take the write lock. Set either {nameof(IsOptimistic)} or "
+                    + $"{nameof(TakesWriteLock)}.",
+                nameof(options)
+            )
+            : options ?? new SqlTransactionOptions();
 }

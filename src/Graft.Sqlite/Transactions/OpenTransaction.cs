@@ -85,9 +85,7 @@ internal sealed class OpenTransaction(
     internal LockOutcome LockOutcome =>
         WriteLock?.State switch
         {
-            null => IsOptimistic && (Options.TakesWriteLock || Options.LocksAtFirstWrite)
-                ? LockOutcome.Off
-                : LockOutcome.NotRequested,
+            null => IsOptimistic && Options.UsesWriteLock ? LockOutcome.Off : LockOutcome.NotRequested,
             WriteLockState.Released when writeLock!.WasDisconnected => LockOutcome.Disconnected,
             WriteLockState.Yielded => LockOutcome.Yielded,
             WriteLockState.Lost => LockOutcome.Lost,

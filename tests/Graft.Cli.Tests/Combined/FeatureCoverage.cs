@@ -22,9 +22,7 @@ internal sealed class FeatureCoverage
 
                 (Feature.Grpc, Feature.Immediate or Feature.Deferred or Feature.Optimistic or Feature.ConnectionState)
                 or
-                (Feature.Http, Feature.Deferred or Feature.ConnectionState)
-                or
-                (Feature.Embedded, Feature.ConnectionState)
+                (Feature.Http or Feature.Embedded, Feature.ConnectionState)
             );
 
     /// <summary>Records the features that succeeded in one audited database.</summary>

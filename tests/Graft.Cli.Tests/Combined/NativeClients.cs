@@ -79,8 +79,8 @@ internal sealed class EmbeddedClient(SqliteDatabase database) : ProtocolClient
             case "BEGIN" or "BEGIN IMMEDIATE" or "BEGIN CONCURRENT":
                 var options = new SqlTransactionOptions
                 {
-                    TakesWriteLock = sql != "BEGIN CONCURRENT",
-                    IsDeferred = sql == "BEGIN",
+                    TakesWriteLock = sql == "BEGIN IMMEDIATE",
+                    IsOptimistic = sql == "BEGIN CONCURRENT",
                 };
                 _transaction = await database.BeginAsync(options, default, Cancellation);
                 break;

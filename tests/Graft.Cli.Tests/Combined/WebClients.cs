@@ -68,7 +68,8 @@ internal sealed class HttpApiClient(ProtocolClient.Target target) : JsonClient(t
         string path = sql switch
         {
             "BEGIN IMMEDIATE" => "api/v1/transactions?lock",
-            "BEGIN CONCURRENT" => "api/v1/transactions",
+            "BEGIN" => "api/v1/transactions",
+            "BEGIN CONCURRENT" => "api/v1/transactions?optimistic",
             "COMMIT" => $"api/v1/transactions/commit?tx={_transaction}",
             _ => _transaction is null ? "db/request" : $"db/request?tx={_transaction}",
         };

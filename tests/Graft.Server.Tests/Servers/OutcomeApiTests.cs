@@ -115,7 +115,10 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
         await using SqliteServer server = await SqliteServer.StartAsync();
         await WriteAsync(server, Table);
         ulong session = await server.Server.Node.Group().OpenSessionAsync(TimeSpan.FromHours(1));
-        await using SqlTransaction transaction = await server.Server.Database.BeginAsync(cancellation: cancellation);
+        await using SqlTransaction transaction = await server.Server.Database.BeginAsync(
+            new() { IsOptimistic = true },
+            cancellation: cancellation
+        );
         await transaction.ExecuteAsync(new SqlRequest([new SqlStatement("DELETE FROM t RETURNING a")]), cancellation);
         await WriteAsync(server, """["UPDATE t SET a = 2"]""");
         TransactionConflictException conflict = await Assert.ThrowsAsync<TransactionConflictException>(async () =>

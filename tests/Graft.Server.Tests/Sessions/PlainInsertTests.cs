@@ -145,7 +145,8 @@ public sealed class PlainInsertTests
     }
 
     private static async Task<string> BeginAsync(SqliteServer server) =>
-        (string)JsonNode.Parse((await server.Client.PostAsync("/api/v1/transactions"))[4..])!["transaction"]!;
+        (string)
+            JsonNode.Parse((await server.Client.PostAsync("/api/v1/transactions?optimistic"))[4..])!["transaction"]!;
 
     private static Task<string> InsertAsync(SqliteServer server, string value, string? transaction = null) =>
         server.Client.PostAsync(

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Graft.Sqlite;
 
 namespace Graft.Server.Tests;
 
@@ -61,13 +62,38 @@ public sealed class TransactionApiTests
     }
 
     [Fact]
+    public async Task The_first_write_waits_for_the_lock_unless_the_transaction_is_optimistic()
+    {
+        const string Insert = """["INSERT INTO t VALUES (1)"]""";
+        await using SqliteServer server = await SqliteServer.StartAsync();
+        await server.Server.Database.SetClusterSettingAsync(
+            ClusterSetting.WriteLock,
+            ClusterSetting.WriteLock.Max,
+            default,
+            TestContext.Current.CancellationToken
+        );
+        await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
+        string holder = await BeginAsync(server, "idle=10m");
+        string waiter = await BeginAsync(server, "idle=10m&timeout=10m");
+        await server.Client.PostAsync($"/db/request?tx={waiter}", """["SELECT count(*) FROM t"]""");
+
+        await server.Client.PostAsync($"/db/execute?tx={holder}", Insert);
+
+        Assert.Matches("^503 ", await server.Client.PostAsync($"/db/execute?tx={waiter}&timeout=1ms", Insert));
+        Assert.Matches("^200 ", await server.Client.PostAsync("/db/execute?tx=begin&optimistic", Insert));
+        Assert.Matches("^400 lock can't", await server.Client.PostAsync("/api/v1/transactions?lock&optimistic", ""));
+        Assert.Matches("^200 ", await server.Client.PostAsync($"/api/v1/transactions/commit?tx={holder}", ""));
+        Assert.Matches("^409 conflict", await server.Client.PostAsync($"/db/execute?tx={waiter}", Insert));
+    }
+
+    [Fact]
     [Trait("Tier", "All")]
     public async Task A_conflict_returns_409_and_another_node_returns_421()
     {
         await using SqliteServer first = await SqliteServer.StartAsync(configure: TestServer.BeCalm);
         await using SqliteServer second = await SqliteServer.StartAsync(first);
         await first.Client.PostAsync("/db/execute", """["CREATE TABLE t(a)"]""");
-        string name = await BeginAsync(second);
+        string name = await BeginAsync(second, "optimistic");
         await second.Client.PostAsync(
             $"/db/request?tx={name}",
             """["SELECT count(*) FROM t", "INSERT INTO t VALUES (1)"]"""
@@ -134,7 +160,10 @@ public sealed class TransactionApiTests
             """
         );
         const string Read = "/db/query?format=ndjson&q=SELECT+id,a,printf('%25.*c',50000,'x')+FROM+t&tx=";
-        (string first, string second) = (await BeginAsync(server), await BeginAsync(server));
+        (string first, string second) = (
+            await BeginAsync(server, "optimistic"),
+            await BeginAsync(server, "optimistic")
+        );
 
         foreach (string name in new[] { first, second })
         {
@@ -268,9 +297,9 @@ public sealed class TransactionApiTests
         );
     }
 
-    private static async Task<string> BeginAsync(SqliteServer server)
+    private static async Task<string> BeginAsync(SqliteServer server, string options = "")
     {
-        string answer = await server.Client.PostAsync("/api/v1/transactions", "");
+        string answer = await server.Client.PostAsync($"/api/v1/transactions?{options}", "");
         Assert.StartsWith("201 ", answer, StringComparison.Ordinal);
         return (string)JsonNode.Parse(answer[4..])!["transaction"]!;
     }

@@ -90,6 +90,7 @@ internal sealed class StateClient(SqliteDatabase database)
                 var options = new SqlTransactionOptions
                 {
                     TakesWriteLock = TakesWriteLock,
+                    IsOptimistic = !TakesWriteLock,
                     User = User,
                     ForeignKeysOff = BeginsWithoutForeignKeys,
                 };

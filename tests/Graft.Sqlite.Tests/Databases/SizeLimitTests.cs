@@ -197,7 +197,7 @@ public sealed class SizeLimitTests
     private static async Task<SqlFailure?> TransactAsync(SqliteDatabase database, bool takesLock, string sql)
     {
         await using SqlTransaction transaction = await database.BeginAsync(
-            new SqlTransactionOptions { TakesWriteLock = takesLock },
+            new SqlTransactionOptions { TakesWriteLock = takesLock, IsOptimistic = !takesLock },
             default,
             CancellationToken.None
         );

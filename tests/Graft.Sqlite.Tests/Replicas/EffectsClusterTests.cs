@@ -69,7 +69,10 @@ public sealed class EffectsClusterTests
             Assert.False(follower.Group.IsLeader);
 
             // The transaction can't see the concurrent row, and must still not choose its rowid.
-            await using SqlTransaction transaction = await follower.BeginAsync(cancellation: None);
+            await using SqlTransaction transaction = await follower.BeginAsync(
+                LockCluster.Optimistic,
+                cancellation: None
+            );
             await cluster.WriteAsync("a", Insert);
             Assert.Equal("2", await cluster.ReadAsync("b", Count));
             SqlAnswer inserted = await transaction.ExecuteAsync(TestDatabase.Request(Insert), None);
@@ -339,7 +342,8 @@ public sealed class EffectsClusterTests
             cluster.Change = static (_, options) => options with { RetainedBytesMax = 50_000 };
             await cluster.World.StartAsync("a");
             await cluster.WriteAsync("a", $"{Create}; CREATE TABLE unread(a)");
-            await using SqlTransaction transaction = await cluster["a"].BeginAsync(cancellation: None);
+            await using SqlTransaction transaction = await cluster["a"]
+                .BeginAsync(LockCluster.Optimistic, cancellation: None);
             await transaction.ExecuteAsync(TestDatabase.Request(Insert), None);
             for (int rows = 1; rows <= 2; rows++)
             {

@@ -15,7 +15,7 @@ public sealed class CommitTimeTests
     private const string Touch = $"UPDATE t SET n = {Now}";
     private const int SkewMilliseconds = 4000;
 
-    private static readonly SqlTransactionOptions Deferred = new() { LocksAtFirstWrite = true };
+    private static readonly SqlTransactionOptions Deferred = new();
 
     [Theory]
     [InlineData("a")]
@@ -176,9 +176,9 @@ public sealed class CommitTimeTests
         PlaySkewed(
             static async (world, at) =>
             {
-                await using SqlTransaction early = await at("a").BeginAsync();
+                await using SqlTransaction early = await at("a").BeginAsync(Optimistic);
                 await RunAsync(early, Touch);
-                await using SqlTransaction ahead = await at("b").BeginAsync();
+                await using SqlTransaction ahead = await at("b").BeginAsync(Optimistic);
                 AssertRecent(world, Parse(await RunAsync(ahead, $"{Stamp} RETURNING body")) - SkewMilliseconds);
                 await ahead.CommitAsync();
                 await early.CommitAsync();
@@ -195,7 +195,8 @@ public sealed class CommitTimeTests
         PlaySkewed(
             async (_, at) =>
             {
-                await using SqlTransaction request = await at(node).BeginAsync(new() { IsSingleRequest = true });
+                await using SqlTransaction request = await at(node)
+                    .BeginAsync(Optimistic with { IsSingleRequest = true });
                 await RunAsync(request, $"INSERT INTO item VALUES (2, {Now})");
                 await WriteAsync(at("a"), $"INSERT INTO item VALUES (1, {Now})");
                 await request.CommitAsync();

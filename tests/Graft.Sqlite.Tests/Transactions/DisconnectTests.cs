@@ -66,7 +66,7 @@ public sealed class DisconnectTests
                 await RunAsync(await BeginAsync(world, client, "a", Locking), Add);
                 for (int i = 0; i < 5; i++)
                 {
-                    SqlTransaction deferred = await BeginAsync(world, client, "a", new() { LocksAtFirstWrite = true });
+                    SqlTransaction deferred = await BeginAsync(world, client, "a", new());
                     _ = deferred.ExecuteAsync(TestDatabase.Request(Add)).AsTask();
                 }
 

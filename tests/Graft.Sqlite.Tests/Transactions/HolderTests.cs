@@ -10,7 +10,7 @@ public sealed class HolderTests
 {
     private const string Insert = "INSERT INTO item(body) VALUES (1) RETURNING id";
 
-    private static readonly SqlTransactionOptions Deferred = new() { LocksAtFirstWrite = true };
+    private static readonly SqlTransactionOptions Deferred = new();
 
     [Theory]
     [InlineData("a")]
@@ -197,7 +197,7 @@ public sealed class HolderTests
         Play(
             async (_, at) =>
             {
-                SqlTransaction optimistic = await at("a").BeginAsync();
+                SqlTransaction optimistic = await at("a").BeginAsync(Optimistic);
                 SqlTransaction holder = await at("a").BeginAsync(Locking);
 
                 Assert.Equal("1", await RunAsync(isHolderFirst ? holder : optimistic, Insert));
@@ -279,7 +279,7 @@ public sealed class HolderTests
                 const string Scattered =
                     "WITH RECURSIVE c(i) AS (SELECT 2 UNION ALL SELECT i + 2 FROM c LIMIT 300) "
                     + "INSERT INTO item SELECT i, n FROM c, t RETURNING body";
-                SqlTransaction optimistic = await at("a").BeginAsync();
+                SqlTransaction optimistic = await at("a").BeginAsync(Optimistic);
                 (SqlTransaction holder, Task writing) = await BeginBehindAsync(world, at("a"), Add);
                 Task inserting = RunAsync(holder, Scattered);
                 await world.World.DelayAsync(Flush / 10);

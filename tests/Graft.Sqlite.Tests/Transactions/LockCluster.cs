@@ -12,6 +12,7 @@ internal static class LockCluster
     internal static readonly TimeSpan Limit = TimeSpan.FromSeconds(5);
     internal static readonly TimeSpan Flush = TimeSpan.FromMilliseconds(20);
     internal static readonly SqlTransactionOptions Locking = new() { TakesWriteLock = true };
+    internal static readonly SqlTransactionOptions Optimistic = new() { IsOptimistic = true };
 
     internal static void Play(
         Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story,

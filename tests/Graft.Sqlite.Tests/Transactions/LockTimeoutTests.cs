@@ -14,11 +14,7 @@ public sealed class LockTimeoutTests
     {
         LockTimeout = TimeSpan.FromMilliseconds(1),
     };
-    private static readonly SqlTransactionOptions Deferred = Immediate with
-    {
-        TakesWriteLock = false,
-        LocksAtFirstWrite = true,
-    };
+    private static readonly SqlTransactionOptions Deferred = Immediate with { TakesWriteLock = false };
 
     [Theory]
     [InlineData("a")]

@@ -53,7 +53,7 @@ public sealed class OpenTransactionTests
             {
                 await ExecuteAsync(at("a"), $"{Schema}; INSERT INTO parent VALUES (1, 10)");
                 SqliteDatabase database = at("b");
-                await using SqlTransaction transaction = await database.BeginAsync();
+                await using SqlTransaction transaction = await database.BeginAsync(LockCluster.Optimistic);
                 await TextAsync(transaction, "SELECT name FROM parent");
                 await ExecuteAsync(at("a"), "UPDATE parent SET name=20");
                 await TextAsync(transaction, "UPDATE parent SET name=11");
@@ -115,7 +115,7 @@ public sealed class OpenTransactionTests
 
                 async Task InsertAsync(int client)
                 {
-                    await using SqlTransaction transaction = await database.BeginAsync();
+                    await using SqlTransaction transaction = await database.BeginAsync(LockCluster.Optimistic);
                     string id = await TextAsync(
                         transaction,
                         $"INSERT INTO parent(name) VALUES ({client}) RETURNING id"
@@ -153,7 +153,7 @@ public sealed class OpenTransactionTests
                 {
                     for (int i = 0; i < 500; i++)
                     {
-                        last = await database.BeginAsync();
+                        last = await database.BeginAsync(LockCluster.Optimistic);
                         await TextAsync(last, "INSERT INTO parent(name) VALUES (randomblob(5000))");
                     }
 
@@ -320,7 +320,7 @@ public sealed class OpenTransactionTests
                 await ExecuteAsync(at("a"), Schema);
                 string leader = world.Nodes.Single(static node => node.Value.Group().IsLeader).Key;
                 string other = world.Nodes.Keys.First(name => name != leader);
-                await using SqlTransaction transaction = await at(other).BeginAsync();
+                await using SqlTransaction transaction = await at(other).BeginAsync(LockCluster.Optimistic);
                 await TextAsync(transaction, "INSERT INTO parent(name) VALUES (1)");
                 await world.StopAsync(leader);
 

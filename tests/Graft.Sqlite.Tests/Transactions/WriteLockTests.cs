@@ -464,21 +464,66 @@ public sealed class WriteLockTests
             }
         );
 
-    [Fact]
-    public void InTransactionAsync_takes_the_lock_after_a_conflict() =>
+    [Theory]
+    [InlineData("a", false)]
+    [InlineData("b", false)]
+    [InlineData("a", true)]
+    [InlineData("b", true)]
+    public void By_default_the_first_write_takes_the_lock(string node, bool isRemote) =>
         Play(
-            static async (world, at) =>
+            async (world, at) =>
+            {
+                SqlTransaction transaction = await BeginAsync(null);
+                await RunAsync(transaction, Read);
+                await WriteAsync(at("c"), "INSERT INTO item(body) VALUES ('before')");
+
+                await RunAsync(transaction, "INSERT INTO item(body) VALUES ('own')");
+                Task later = WriteAsync(at("c"), "INSERT INTO item(body) VALUES ('after')");
+                await world.World.DelayAsync(Limit / 5);
+
+                Assert.False(later.IsCompleted);
+                await transaction.CommitAsync();
+                await later;
+                Assert.Equal(
+                    "'before'\n'own'\n'after'",
+                    await QueryAsync(at("a"), "SELECT body FROM item ORDER BY id")
+                );
+                await Assert.ThrowsAsync<ArgumentException>(async () =>
+                    await BeginAsync(Locking with { IsOptimistic = true })
+                );
+
+                ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions? options) =>
+                    isRemote
+                        ? SqlTransaction.BeginAsync(
+                            (query, level, cancellation) =>
+                                at(node).Group.QueryAsync(query, level, Limit, cancellation),
+                            (command, cancellation) => at(node).Group.WriteAsync(command, default, cancellation),
+                            options
+                        )
+                        : at(node).BeginAsync(options);
+            }
+        );
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void InTransactionAsync_takes_the_lock_after_a_conflict(bool isOptimistic) =>
+        Play(
+            async (world, at) =>
             {
                 var writes = new List<Task>();
 
                 int attempts = await at("b")
-                    .InTransactionAsync(async transaction =>
-                    {
-                        writes.Add(WriteAsync(at("a"), Add));
-                        await world.World.DelayAsync(Limit / 5);
-                        await IncrementAsync(transaction);
-                        return writes.Count;
-                    });
+                    .InTransactionAsync(
+                        async transaction =>
+                        {
+                            writes.Add(WriteAsync(at("a"), Add));
+                            await world.World.DelayAsync(Limit / 5);
+                            await IncrementAsync(transaction);
+                            return writes.Count;
+                        },
+                        new SqlTransactionOptions { IsOptimistic = isOptimistic }
+                    );
 
                 await writes[^1];
                 Assert.Equal((2, "3"), (attempts, await QueryAsync(at("a"), Read)));

@@ -12,6 +12,7 @@ namespace Graft.Bench.Transactions;
 /// Whether to use interactive transactions. Otherwise each statement is an autocommit request.
 /// </param>
 /// <param name="isJoined">Whether the begin is sent with the first statement and the commit with the last.</param>
+/// <param name="isOptimistic">Whether the transactions take no write lock.</param>
 /// <param name="pause">The delay before each request.</param>
 /// <param name="window">Signals when to measure and when to stop.</param>
 /// <param name="tally">Collects the measurements.</param>
@@ -20,6 +21,7 @@ internal sealed class TransactionClient(
     TransactionScript script,
     bool isOpen,
     bool isJoined,
+    bool isOptimistic,
     TimeSpan pause,
     LoadWindow window,
     TransactionTally tally
@@ -36,6 +38,9 @@ internal sealed class TransactionClient(
     private int _commits;
     private bool _isFirstTry;
     private long _began;
+
+    // A queue of slow clients can exceed the default timeout.
+    private string Options => isOptimistic ? "optimistic" : "timeout=5m";
 
     internal override void Start() => Next();
 
@@ -90,14 +95,14 @@ internal sealed class TransactionClient(
 
     private bool Begin()
     {
-        (_step, _name) = (0, isJoined ? "?tx=begin" : "");
+        (_step, _name) = (0, isJoined ? $"?tx=begin&{Options}" : "");
         if (!isOpen || isJoined)
         {
             return Execute(last: 0);
         }
 
         _pendingRequest = TransactionTally.Request.Begin;
-        Send("/api/v1/transactions", "");
+        Send($"/api/v1/transactions?{Options}", "");
         return true;
     }
 

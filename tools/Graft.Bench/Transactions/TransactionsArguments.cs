@@ -21,6 +21,7 @@ internal sealed record TransactionsArguments
                           measures plain writes by other clients: alone, during these transactions, and while the same
                           statements run as autocommit requests
           --join          send the begin with the first statement and the commit with the last
+          --optimistic    take no write lock. By default, a transaction takes it at its first write
           --writers N     with --insert: clients that send plain writes, 0 to 250   (4)
           --pause MS      delay before each request of a transaction, to simulate
                           an application's think time, 0 to 10000                   (0; with --insert 100)
@@ -50,6 +51,8 @@ internal sealed record TransactionsArguments
     internal bool IsInsert { get; private init; }
 
     internal bool IsJoined { get; private init; }
+
+    internal bool IsOptimistic { get; private init; }
 
     internal int Writers { get; private init; } = 4;
 
@@ -83,7 +86,7 @@ internal sealed record TransactionsArguments
         while (!args.IsEmpty && error is null)
         {
             string option = args[0];
-            bool isAlone = option is "--json" or "--insert" or "--join";
+            bool isAlone = option is "--json" or "--insert" or "--join" or "--optimistic";
             string value = isAlone || args.Length < 2 ? "" : args[1];
             if (arguments.With(option, value) is { } next)
             {
@@ -108,6 +111,7 @@ internal sealed record TransactionsArguments
             "--json" => this with { IsJson = true },
             "--insert" => this with { IsInsert = true },
             "--join" => this with { IsJoined = true },
+            "--optimistic" => this with { IsOptimistic = true },
             "--clients"
                 when HttpArguments.ParseMany(value) is { } many && many.TrueForAll(static one => one <= ClientsMax) =>
                 this with

@@ -195,6 +195,7 @@ internal static class TransactionsCommand
                     script,
                     isOpen,
                     isOpen && arguments.IsJoined,
+                    arguments.IsOptimistic,
                     pause,
                     window,
                     tally

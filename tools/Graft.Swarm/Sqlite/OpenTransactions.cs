@@ -106,7 +106,7 @@ internal sealed class OpenTransactions
         var options = new SqlTransactionOptions
         {
             TakesWriteLock = observed.Locks && random.Chance(700),
-            LocksAtFirstWrite = observed.Locks,
+            IsOptimistic = !observed.Locks,
             IsDeferred = observed.Locks && random.Chance(700),
             IdleMax = random.Chance(100) ? TimeSpan.FromMilliseconds(random.Next(1, 1000)) : TimeSpan.FromSeconds(30),
         };
