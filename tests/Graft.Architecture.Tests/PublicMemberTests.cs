@@ -15,6 +15,7 @@ public sealed class PublicMemberTests
         "Graft.Sqlite.ChangeStream",
         "Graft.Sqlite.ClusterSetting",
         "Graft.Sqlite.SqlActivity",
+        "Graft.Sqlite.SqlAnswer.RolledBackFrom.",
         "Graft.Sqlite.SqlRequest.TimeLimit.",
         "Graft.Sqlite.SqlTransactionOptions.",
         "Graft.Sqlite.RowChange",

@@ -29,7 +29,7 @@ public sealed class MemoryLimitTests
 
         SqlAnswer[] answers = await database.ExecuteAsync(
             TestDatabase.Request("INSERT INTO t VALUES (1)"),
-            TestDatabase.Request($"INSERT INTO t VALUES (2); {Matches}; INSERT INTO t VALUES (3)"),
+            TestDatabase.Items($"INSERT INTO t VALUES (2); {Matches}; INSERT INTO t VALUES (3)"),
             TestDatabase.Request($"INSERT INTO t {Matches}"),
             TestDatabase.Request("INSERT INTO t VALUES (4)")
         );
