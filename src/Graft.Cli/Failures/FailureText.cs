@@ -138,7 +138,7 @@ internal static class FailureText
         outcome switch
         {
             Outcome.NotApplied => "NOT applied",
-            Outcome.Partial => "PARTIAL - the statements without an error were applied",
+            Outcome.Partial => "PARTIAL - successful statements were applied, unless rolled back",
             Outcome.PossiblyPartial => "possibly PARTIAL - check the data before you retry",
             Outcome.Unknown => "UNKNOWN - the request may have been applied, or may still be",
             _ => null,

@@ -181,7 +181,12 @@ internal sealed class ScriptApi(
         {
             request = request with { Sender = (hosted.IsDefault ? caller : caller.AsExternal()!).Sender };
             SqlWritten written = await target.ExecuteOnceAsync(request, exchange.Aborted);
-            return ScriptResult.Of(database.Name, written.Answer, written.Index);
+            return ScriptResult.Of(database.Name, written.Answer, written.Index) with
+            {
+                Statement = written.Answer is { Refusal: null, Results: [.., SqlFailure] results }
+                    ? FailedStatement.Find(request.Statements[0], results.Count - 1)
+                    : null,
+            };
         }
         catch (Exception failure) when (Failures.IsKnown(failure))
         {

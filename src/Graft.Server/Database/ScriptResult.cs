@@ -13,6 +13,9 @@ internal sealed record ScriptResult(string Database, ScriptOutcome Outcome, stri
     /// <summary>The log index of the commit.</summary>
     internal LogIndex? Index { get; init; }
 
+    /// <summary>The statement that failed; null if the script has only one, or if the statement isn't known.</summary>
+    internal FailedStatement? Statement { get; init; }
+
     /// <summary>How the client can look up an unknown outcome; null if it can't.</summary>
     internal string? Lookup { get; init; }
 
@@ -38,6 +41,8 @@ internal sealed record ScriptResult(string Database, ScriptOutcome Outcome, stri
             ("outcome", OutcomeName),
             ("index", Index?.Value),
             ("error", Error),
+            ("statement", Statement?.Index),
+            ("sql", Statement?.Sql),
             ("lookup", Lookup),
         ];
         return new([

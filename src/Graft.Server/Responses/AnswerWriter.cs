@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Text;
 using Graft.Sqlite;
 
 namespace Graft.Server;
@@ -7,9 +6,6 @@ namespace Graft.Server;
 /// <summary>Writes a complete response in rqlite's format: <c>{"results":[…]}</c>.</summary>
 internal sealed class AnswerWriter
 {
-    // The maximum length of a failed statement's text in a response.
-    private const int SqlBytesMax = 200;
-
     private readonly GoJson _json;
     private readonly AnswerForm _form;
 
@@ -135,7 +131,7 @@ internal sealed class AnswerWriter
                 yield return new Reported(
                     last,
                     IsRolledBack: last is not null && next > answer.RolledBackFrom,
-                    last is SqlFailure ? FindStatement(statements?[item], succeeded) : null
+                    last is SqlFailure ? FailedStatement.Find(statements?[item], succeeded) : null
                 );
             }
 
@@ -146,33 +142,6 @@ internal sealed class AnswerWriter
                 yield break;
             }
         }
-    }
-
-    // Returns null if the text has only one statement, or if the error followed its last statement.
-    private static (int Index, string? Sql)? FindStatement(SqlStatement? text, int index)
-    {
-        if (text is null)
-        {
-            return index > 0 ? (index, null) : null;
-        }
-
-        ReadOnlySpan<byte> rest = text.ToUtf8();
-        string? sql = null;
-        int count = 0;
-        for (int length; !rest.IsEmpty && count <= Math.Max(index, 1); rest = rest[length..])
-        {
-            length = StatementEnd.Find(rest, out bool isEmpty);
-            if (!isEmpty && count++ == index)
-            {
-                ReadOnlySpan<byte> found = rest[..length].Trim(" \t\r\n;"u8);
-                sql =
-                    found.Length <= SqlBytesMax
-                        ? Encoding.UTF8.GetString(found)
-                        : Encoding.UTF8.GetString(found[..SqlAnswerWriter.Boundary(found, SqlBytesMax)]) + "…";
-            }
-        }
-
-        return sql is not null && count > 1 ? (index, sql) : null;
     }
 
     private void WriteTail(string? error, ResponseMetadata tail)
@@ -358,6 +327,6 @@ internal sealed class AnswerWriter
     private readonly record struct Reported(
         SqlResult? Result,
         bool IsRolledBack = false,
-        (int Index, string? Sql)? Statement = null
+        FailedStatement? Statement = null
     );
 }

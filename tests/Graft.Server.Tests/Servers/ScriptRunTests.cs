@@ -76,6 +76,7 @@ public sealed class ScriptRunTests
 
         Assert.Equal(("404", "400"), (misspelled[..3], invalid[..3]));
         Assert.Matches("""^409 .*"error":"table added already exists".*"remaining":\["blog"\]""", first);
+        Assert.Contains("\"statement\":3,\"sql\":\"CREATE TABLE added(a)\"", first, StringComparison.Ordinal);
         Assert.Contains("2 succeeded, 1 failed", first, StringComparison.Ordinal);
         Assert.Matches("""^200 {"databases":\[{[^{]*"outcome":"succeeded"[^{]*}\],"remaining":\[\]}""", second);
         Assert.Equal(("2 2 1", "2 2 2"), (between, await CountAsync()));
