@@ -37,21 +37,24 @@ public sealed class ReaderTests
         string endless = Endless.Replace("count(*)", "i", StringComparison.Ordinal);
         SqlAnswer rows = await database.QueryAsync(new SqlQuery([TestDatabase.Statement(endless)]) { RowsMax = 10 });
         Assert.Equal(
-            "the query has more than 10 rows; add a LIMIT clause, or raise the row limit",
+            "the query has more than 10 rows; add a LIMIT clause, or raise the row limit "
+                + "(max_rows over HTTP, or graft query --limit)",
             rows.Refusal!.Message
         );
         SqlAnswer bytes = await database.QueryAsync(
             new SqlQuery([TestDatabase.Statement(endless)]) { AnswerBytesMax = 1000 }
         );
         Assert.Equal(
-            "the result would exceed 1000 bytes; select less data, or raise the result size limit",
+            "the result would exceed 1000 bytes; select less data, or raise the result size limit "
+                + "(max_bytes over HTTP)",
             bytes.Refusal!.Message
         );
         SqlAnswer error = await database.QueryAsync(
             new SqlQuery([TestDatabase.Statement($"SELECT {new string('a', 300)}")]) { AnswerBytesMax = 256 }
         );
         Assert.Equal(
-            "the result would exceed 256 bytes; select less data, or raise the result size limit",
+            "the result would exceed 256 bytes; select less data, or raise the result size limit "
+                + "(max_bytes over HTTP)",
             error.Refusal!.Message
         );
         SqlAnswer fits = await database.QueryAsync(

@@ -325,10 +325,8 @@ internal static class QueryRun
         reader.Hooks.Authorizer.IsTrusted = true;
         state.Steps += statement.Steps;
         string? limit = state.Head.IsTooMany(state.Rows)
-            ? string.Create(
-                CultureInfo.InvariantCulture,
-                $"the query has more than {state.Head.RowsMax} rows; add a LIMIT clause, or raise the row limit"
-            )
+            ? string.Create(CultureInfo.InvariantCulture, $"the query has more than {state.Head.RowsMax} rows; ")
+                + "add a LIMIT clause, or raise the row limit (max_rows over HTTP, or graft query --limit)"
             : null;
         if (limit is null && code == ResultCode.Done)
         {
@@ -366,7 +364,7 @@ internal static class QueryRun
         $"the result would exceed {state.Head.AnswerBytesMax} bytes; select less data, or "
         + (
             state.IsStream || state.Head.AnswerBytesMax < SqlQuery.AnswerBytesCeiling
-                ? "raise the result size limit"
+                ? "raise the result size limit (max_bytes over HTTP)"
                 : "stream the result (format=ndjson over HTTP, or graft sql --csv)"
         );
 

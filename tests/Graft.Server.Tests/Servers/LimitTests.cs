@@ -39,8 +39,15 @@ public sealed class LimitTests : IAsyncLifetime
 
     [Theory]
     [Trait("Tier", "All")]
-    [InlineData("max_rows=2", "the query has more than 2 rows; add a LIMIT clause, or raise the row limit")]
-    [InlineData("max_bytes=600", "the result would exceed 600 bytes; select less data, or raise the result size limit")]
+    [InlineData(
+        "max_rows=2",
+        "the query has more than 2 rows; add a LIMIT clause, or raise the row limit "
+            + "(max_rows over HTTP, or graft query --limit)"
+    )]
+    [InlineData(
+        "max_bytes=600",
+        "the result would exceed 600 bytes; select less data, or raise the result size limit " + "(max_bytes over HTTP)"
+    )]
     public async Task An_oversized_result_does_not_affect_other_queries(string limit, string why)
     {
         string many = $"SELECT '{new string('x', 400)}' UNION ALL SELECT 2 UNION ALL SELECT '{new string('y', 400)}'";

@@ -513,7 +513,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
     [InlineData(
         "&max_rows=20000",
         20_000,
-        "{\"end\":true,\"error\":\"the query has more than 20000 rows; add a LIMIT clause, or raise the row limit\""
+        "{\"end\":true,\"error\":\"the query has more than 20000 rows; add a LIMIT clause, or raise the row limit "
+            + "(max_rows over HTTP, or graft query --limit)\""
     )]
     public async Task A_large_NDJSON_result_has_one_header_and_obeys_limits(string more, int least, string end)
     {
