@@ -221,7 +221,8 @@ internal static class Failures
         {
             RequestRefusedException refused => refused.Status,
             BadHttpRequestException bad => bad.StatusCode,
-            DatabaseException { Error: DatabaseError.InvalidName } => StatusCodes.Status400BadRequest,
+            DatabaseException { Error: DatabaseError.InvalidName or DatabaseError.InvalidSize } =>
+                StatusCodes.Status400BadRequest,
             DatabaseException { Error: DatabaseError.NotFound } => StatusCodes.Status404NotFound,
             DatabaseException { Error: DatabaseError.Unfinished } => StatusCodes.Status503ServiceUnavailable,
             DatabaseException or MembershipRefusedException => StatusCodes.Status409Conflict,

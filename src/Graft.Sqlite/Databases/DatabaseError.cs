@@ -5,6 +5,9 @@ internal enum DatabaseError
 {
     /// <summary>The name is malformed, or a drop names the default database.</summary>
     InvalidName,
+
+    /// <summary>The size limit leaves no space for data.</summary>
+    InvalidSize,
     Exists,
     NotFound,
     LimitReached,

@@ -6,6 +6,9 @@ namespace Graft.Sqlite;
 /// <summary>Creates, lists and drops databases, on any node (docs/internals/databases.md). Thread-safe.</summary>
 internal sealed class DatabaseLifecycle(DatabaseHost host)
 {
+    // An empty database occupies half of this.
+    private const long SizeLimitMin = 32 << 10;
+
     private static readonly TimeSpan CopyCheckMax = TimeSpan.FromSeconds(2);
 
     private ulong _requests;
@@ -86,6 +89,15 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
 
         // A restored database has the limit of its source, and may be larger than the default.
         maxBytes ??= isRestoring ? 0 : host.Default.DefaultMaxBytes ?? 0;
+        if (maxBytes is > 0 and < SizeLimitMin && !isRestoring && copy is null)
+        {
+            throw new DatabaseException(
+                DatabaseError.InvalidSize,
+                $"The database '{name}' can't be created, because its size limit of {ByteSizes.Format(maxBytes.Value)} "
+                    + $"leaves no space for data. Specify a limit of at least {ByteSizes.Format(SizeLimitMin)}."
+            );
+        }
+
         byte[] settings = DatabaseSteps.EncodeSettings(maxBytes.Value, isRestoring, copy);
         while (true)
         {
