@@ -77,6 +77,24 @@ internal sealed class BrowserSession : IAsyncDisposable
 
     internal ILocator Link(string name) => Page.GetByRole(AriaRole.Link, new() { Name = name, Exact = true }).First;
 
+    internal ILocator Editor => Page.GetByRole(AriaRole.Textbox, new() { Name = "SQL" });
+
+    /// <summary>Runs a script on the SQL page.</summary>
+    internal async Task RunAsync(string sql)
+    {
+        await Editor.FillAsync(sql);
+        await Page.Locator("#run").ClickAsync();
+    }
+
+    /// <summary>Returns by how many pixels the page or its dialog scrolls sideways.</summary>
+    internal Task<int> MeasureOverflowAsync() =>
+        Page.EvaluateAsync<int>(
+            """
+            () => Math.max(...[document.documentElement, ...document.querySelectorAll('dialog[open]')]
+              .map(each => each.scrollWidth - each.clientWidth))
+            """
+        );
+
     /// <summary>Presses keys in sequence.</summary>
     internal async Task PressAsync(params string[] keys)
     {
@@ -137,7 +155,8 @@ internal sealed class BrowserSession : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await Context.DisposeAsync();
-        Assert.DoesNotContain(_errors, error => !Expects(error));
+        string[] unexpected = [.. _errors.Where(error => !Expects(error))];
+        Assert.True(unexpected.Length == 0, $"The browser reported:\n{string.Join('\n', unexpected)}");
     }
 
     private async Task WaitForControlAsync(string name)
@@ -170,7 +189,7 @@ internal sealed class BrowserSession : IAsyncDisposable
         {
             if (message.Type is "error" or "warning")
             {
-                _errors.Enqueue(message.Text);
+                _errors.Enqueue($"{message.Text} ({message.Location})");
             }
         };
         page.PageError += (_, error) => _errors.Enqueue(error);

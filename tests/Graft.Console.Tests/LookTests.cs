@@ -1,3 +1,4 @@
+using Graft.TestServer;
 using Microsoft.Playwright;
 
 namespace Graft.Pages.Tests;
@@ -47,9 +48,7 @@ public sealed class LookTests(Browser browser, Shop shop)
             foreach (int width in Widths)
             {
                 await visit.Page.SetViewportSizeAsync(width, 800);
-                int surplus = await visit.Page.EvaluateAsync<int>(
-                    "() => document.documentElement.scrollWidth - document.documentElement.clientWidth"
-                );
+                int surplus = await visit.MeasureOverflowAsync();
                 if (surplus > 0)
                 {
                     findings.Add($"{place} is {surplus} pixels wider than a window of {width}.");
@@ -58,5 +57,30 @@ public sealed class LookTests(Browser browser, Shop shop)
         }
 
         Assert.Empty(findings);
+    }
+
+    [Fact]
+    public async Task A_database_with_the_longest_name_fits_a_phone()
+    {
+        string name = new('w', 63);
+        await using GraftTestServer server = await SingleNode.StartAsync();
+        await server.CreateDatabaseAsync(name, TestContext.Current.CancellationToken);
+        await using BrowserSession visit = await browser.OpenAsync(new($"http://{server.Server.Address}"), width: 320);
+        await visit.Page.GotoAsync($"{visit.Root}?db={name}");
+        await Assertions.Expect(visit.Page.GetByText($"The database {name} is empty.")).ToBeVisibleAsync();
+        await Assertions.Expect(visit.Page.GetByText("Database size (all databases)")).ToBeVisibleAsync();
+
+        foreach (
+            (string place, string heading) in Pages.Where(static each => each.Heading is not ("customer" or "node1"))
+        )
+        {
+            await visit.GoAsync(place, heading);
+            Assert.Equal((place, 0), (place, await visit.MeasureOverflowAsync()));
+        }
+
+        await visit.GoAsync("#/databases", "Databases");
+        await visit.Button($"Drop {name}").ClickAsync();
+        await Assertions.Expect(visit.Button("Drop database")).ToBeVisibleAsync();
+        Assert.Equal(0, await visit.MeasureOverflowAsync());
     }
 }

@@ -19,7 +19,10 @@ internal sealed class SecretFile : IDisposable
     internal string Path { get; } = System.IO.Path.GetTempFileName();
 
     /// <summary>The URL fragment of the login link that <c>graft dashboard</c> prints.</summary>
-    internal static string Login => $"#/login?t={ConsoleLink.OfSecret(Secret, TimeProvider.System.GetUtcNow())}";
+    internal static string Login => $"#/login?t={Link}";
+
+    /// <summary>A new single-use ticket for an administrator's login.</summary>
+    internal static string Link => ConsoleLink.OfSecret(Secret, TimeProvider.System.GetUtcNow());
 
     public void Dispose() => File.Delete(Path);
 }

@@ -7,13 +7,21 @@ namespace Graft.Pages.Tests;
 /// <summary>Starts servers whose requests don't time out on a busy machine.</summary>
 internal static class SingleNode
 {
-    internal static Task<GraftTestServer> StartAsync(string sql = "", Action<ServerOptions>? configure = null) =>
+    internal static Task<GraftTestServer> StartAsync(
+        string sql = "",
+        Action<ServerOptions>? configure = null,
+        TimeProvider? time = null
+    ) =>
         GraftTestServer.StartAsync(
             new()
             {
                 Sql = sql,
-                StartServer = static (options, cancellation) =>
-                    GraftServer.StartAsync(options, new ServerParts { Time = SlowClock.WithoutStalls }, cancellation),
+                StartServer = (options, cancellation) =>
+                    GraftServer.StartAsync(
+                        options,
+                        new ServerParts { Time = time ?? SlowClock.WithoutStalls },
+                        cancellation
+                    ),
                 Configure = options =>
                 {
                     options.DefaultTimeout = HangLimit.Duration;

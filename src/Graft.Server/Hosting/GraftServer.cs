@@ -387,7 +387,12 @@ public sealed partial class GraftServer : IAsyncDisposable
         };
         CookieAuthentication? pages = _console is null
             ? null
-            : new CookieAuthentication(authenticator, _node.Cluster, revokedSessions, TimeProvider.System);
+            : new CookieAuthentication(
+                authenticator,
+                _node.Cluster,
+                revokedSessions,
+                seams.Parts.Time ?? TimeProvider.System
+            );
         ISqlDatabase database = seams.Database(_node.Group());
         var logins = new HttpLogins(authenticator, pages);
         var console = new ConsoleParts(_console, pages, _timeline);

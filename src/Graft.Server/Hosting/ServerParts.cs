@@ -31,6 +31,6 @@ internal sealed record ServerParts
     /// <summary>Replaces the measurement of the data disk in tests.</summary>
     internal Func<Storage.DiskCapacity>? MeasureDisk { get; init; }
 
-    /// <summary>A test's clock for the node, its database and its connections. Null for the real clocks.</summary>
+    /// <summary>A test's clock for the node, its database, connections and cookies. Null for the real clocks.</summary>
     internal TimeProvider? Time { get; init; }
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { get, onLoginNeeded, post } from '../../../src/Graft.Console/Assets/core/api.js';
+import { get } from '../../../src/Graft.Console/Assets/core/api.js';
 import { listen, onKey } from '../../../src/Graft.Console/Assets/core/keys.js';
 import { live } from '../../../src/Graft.Console/Assets/core/live.js';
 import { Context } from '../../../src/Graft.Console/Assets/core/page.js';
@@ -118,20 +118,25 @@ test('A late response about the anonymous user does not undo a login', async con
   assert.ok(has('admin'));
 });
 
-test('A 401 prompts for a login only if the request was sent after the latest login', async context => {
+test('A 401 prompts for a login only if the session has ended', async context => {
   const browser = fakeBrowser(context);
-  let prompts = 0;
-  onLoginNeeded(() => prompts++);
-  get('/before').catch(() => {});
-  post('/api/v1/login', {});
+  const { live, setLogin, start } = await loadLive('refused');
+  const anonymous = { ...admin, name: null, admin: false };
+  start();
   await browser.respond('/api/v1/login', 200, admin);
-  get('/after').catch(() => {});
+  const promptsAfter = async (answer, meanwhile = () => {}) => {
+    get('/refused').catch(() => {});
+    await browser.respond('/refused', 401);
+    meanwhile();
+    await browser.respond('/api/v1/login', 200, answer);
+    return live.state === 'login';
+  };
 
-  await browser.respond('/before', 401);
-  const early = prompts;
-  await browser.respond('/after', 401);
+  const whileOpen = await promptsAfter(admin);
+  const afterNewLogin = await promptsAfter(anonymous, () => setLogin({ ...admin }));
+  const afterEnd = await promptsAfter(anonymous);
 
-  assert.deepEqual([early, prompts], [0, 1]);
+  assert.deepEqual([whileOpen, afterNewLogin, afterEnd], [false, false, true]);
 });
 
 test('The link for other nodes is fetched after a late login and after a failure', async context => {

@@ -28,11 +28,9 @@ export class ApiError extends Error {
 
 /** @type {Set<() => void>} */
 const loginWatchers = new Set();
-/** Counts successful logins. A 401 for a request that was sent before the latest one doesn't end the new session. */
-let logins = 0;
 
-/** @param {() => void} act Called whenever a node requires authentication. */
-export function onLoginNeeded(act) {
+/** @param {() => void} act Called for each response with status 401. */
+export function onUnauthorized(act) {
   loginWatchers.add(act);
 }
 
@@ -70,7 +68,6 @@ export function callForText(method, path, options = {}) {
 async function send(method, path, options, read) {
   const { body, signal, timeout = 15000 } = options;
   const isPlain = body === undefined || typeof body === 'string' || body instanceof Blob;
-  const loginsBefore = logins;
   const controller = new AbortController();
   const timer = timeout > 0 ? setTimeout(() => controller.abort(), timeout) : undefined;
   const stop = () => controller.abort();
@@ -92,14 +89,10 @@ async function send(method, path, options, read) {
       throw new ApiError(await sentenceOf(response), response.status, response.headers);
     }
 
-    if (method === 'POST' && path === '/api/v1/login') {
-      logins++;
-    }
-
     return await read(response);
   } catch (error) {
     if (error instanceof ApiError) {
-      if (error.status === 401 && logins === loginsBefore && !path.startsWith('/api/v1/login')) {
+      if (error.status === 401 && !path.startsWith('/api/v1/login')) {
         loginWatchers.forEach(act => act());
       }
 
@@ -199,10 +192,10 @@ async function sentenceOf(response) {
     }
   }
 
-  // Strip the default group's ID and the prefix that exists for rqlite clients.
-  const plain = text.replace(/^leader not found: /, '').replace(/( of)? g1\b/g, '');
-  return plain
-    ? plain[0].toUpperCase() + plain.slice(1)
+  // Strip the default group's ID and the prefix that exists for rqlite clients. Don't capitalize the message, because
+  // it may start with a name.
+  return text
+    ? text.replace(/^leader not found: /, '').replace(/ (of|for) g1\b/g, '')
     : response.status === 401
       ? 'Authentication required. Log in first.'
       : response.status === 404

@@ -137,6 +137,11 @@ export function ask(question) {
   );
 }
 
+/** Shows the error of an action in a dialog. @param {string} title @param {any} error */
+export function showFailure(title, error) {
+  return ask({ title, body: () => h('p', { role: 'alert' }, sentence(error)), action: 'Close', isTold: true });
+}
+
 /** @param {string} text A toast message to show at the bottom of the page for a few seconds. */
 export function tell(text) {
   const host = document.getElementById('told');

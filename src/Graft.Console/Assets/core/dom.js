@@ -130,6 +130,11 @@ function create(node, isSvg) {
   const inSvg = isSvg || node.tag === 'svg';
   const element = inSvg ? document.createElementNS(svgSpace, node.tag) : document.createElement(node.tag);
   node.dom = element;
+  if (node.tag === 'select') {
+    // After Back or a reload, browsers would restore the last choice, without a change event.
+    element.setAttribute('autocomplete', 'off');
+  }
+
   patchChildren(element, [], node.children, inSvg);
   setProps(element, none, node.props);
   node.props.created?.(element);

@@ -1,10 +1,11 @@
 // @ts-check
 // This browser's view of the cluster: the latest status, the node that reported it, and when.
 
-import { address, get, names, onLoginNeeded } from './api.js';
+import { address, get, names, onUnauthorized } from './api.js';
 import { share } from './events.js';
 import { nodeName, shortId } from './format.js';
 import { settings } from './settings.js';
+import { setOwner } from './stored.js';
 
 /**
  * @typedef {{ id: string, name?: string | null, address: string | null, role: 'voter' | 'learner' | 'witness',
@@ -60,6 +61,7 @@ let stream = null;
 let waiting;
 let lastChange = 0;
 let isFetchingLogin = false;
+let isCheckingLogin = false;
 
 /** @param {() => void} act Called after each change. @returns {() => void} Unsubscribes. */
 export function watch(act) {
@@ -120,7 +122,7 @@ export function mayChange(permission) {
 
 /** Fetches the current login and subscribes to events. */
 export async function start() {
-  onLoginNeeded(needLogin);
+  onUnauthorized(checkLogin);
   setInterval(() => Date.now() - lastChange >= 900 && soon(), 1000); // Keeps displayed ages current.
 
   // The user may have logged in from another tab.
@@ -145,6 +147,30 @@ export async function refreshLogin() {
   }
 }
 
+/**
+ * Asks whether the session has ended. A 401 doesn't prove that: a named database also sends it to a user who has no
+ * access, and the request may be older than the latest login.
+ */
+async function checkLogin() {
+  if (isCheckingLogin || live.state === 'login') {
+    return;
+  }
+
+  const before = live.login;
+  isCheckingLogin = true;
+  const login = await get('/api/v1/login').catch(() => null);
+  isCheckingLogin = false;
+  if (live.login !== before && live.login?.name) {
+    return;
+  }
+
+  if (login === null) {
+    needLogin();
+  } else if (login.name === null || login.name !== live.login?.name) {
+    setLogin(login);
+  }
+}
+
 /** Called for every event, so that a failed request is repeated for as long as the node is reachable. */
 async function fetchMissingLogin() {
   const before = live.login;
@@ -153,15 +179,23 @@ async function fetchMissingLogin() {
     const login = await get('/api/v1/login').catch(() => null);
     isFetchingLogin = false;
     if (login && live.login === before) {
-      live.login = login;
+      takeLogin(login);
       changed();
     }
   }
 }
 
+/** @param {Login} login */
+function takeLogin(login) {
+  live.login = login;
+  if (!login.required || login.name !== null) {
+    setOwner(login.name ?? '');
+  }
+}
+
 /** @param {Login} login The node's login response. */
 export function setLogin(login) {
-  live.login = login;
+  takeLogin(login);
   if (login.required && login.name === null) {
     needLogin();
     return;
@@ -241,8 +275,9 @@ function receive({ name, data, at = Date.now() }) {
   if (name === 'down') {
     live.state = live.state === 'login' ? 'login' : 'lost';
   } else if (name === 'refused') {
-    live.state = data.status === 401 ? 'login' : 'lost';
+    live.state = live.state === 'login' ? 'login' : 'lost';
     live.refusal = data.status === 401 ? '' : data.text;
+    data.status === 401 && checkLogin();
   } else if (live.state === 'login') {
     take(name, data);
   } else {

@@ -25,8 +25,8 @@ export function databaseSelector() {
     all.length > 1 &&
     h(
       'select.database',
-      { 'aria-label': 'Database', onchange: choose },
-      all.map(name => h('option', { key: name, value: name, selected: name === current }, name)),
+      { 'aria-label': 'Database', value: current, onchange: choose },
+      all.map(name => h('option', { key: name, value: name }, name)),
     )
   );
 }
@@ -59,11 +59,15 @@ export function showDatabases(databases) {
   dispatchEvent(new Event('graft-frame'));
 }
 
+/** Whether the page's host name is that of a database. @param {string | null} name */
+export function isHostOf(name) {
+  return location.hostname.startsWith(`${name}.`.toLowerCase());
+}
+
 /** Returns the URL of a database's page. @param {string} name @param {string} hash */
 export function addressOf(name, hash) {
   // Under a database's host name, a URL without the parameter would open that database, or be refused.
-  const isOfHost = [namedDatabase, ...names].some(each => location.hostname.startsWith(`${each}.`.toLowerCase()));
-  const isImplied = name === 'default' && !isOfHost;
+  const isImplied = name === 'default' && ![namedDatabase, ...names].some(isHostOf);
   return `${location.pathname}${isImplied ? '' : `?db=${name}`}${hash}`;
 }
 
@@ -75,7 +79,11 @@ async function refresh() {
 
 /** Reloads the console, because its pages cache the schema. @param {Event} event */
 function choose(event) {
-  const { value } = /** @type {HTMLSelectElement} */ (event.target);
+  const selector = /** @type {HTMLSelectElement} */ (event.target);
+  const { value } = selector;
+
+  // This page keeps its database, also if it returns from the back/forward cache.
+  selector.value = namedDatabase ?? 'default';
   const [page] = location.hash.match(/^#\/(nodes\/)?[^/?]*/) ?? [''];
   location.assign(addressOf(value, page));
 }

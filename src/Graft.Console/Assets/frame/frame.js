@@ -13,7 +13,7 @@ import { change, settings } from '../core/settings.js';
 import { databaseSelector, scopeLine } from './databases.js';
 import { handOver, keepLink } from './handover.js';
 import { icon } from './icons.js';
-import { loginPage, takeLink } from './login.js';
+import { entryPage, takeLink } from './login.js';
 import { openPalette } from './palette.js';
 import { loadAhead, pageOf, pages } from './pages.js';
 import { freshness } from './stamp.js';
@@ -33,7 +33,7 @@ export async function showFrame(app) {
   let isWaiting = false;
   const draw = () => {
     isWaiting = false;
-    render(app, live.state === 'login' ? loginPage() : frame());
+    render(app, entryPage() ?? frame());
   };
   const update = () => {
     if (!isWaiting) {
@@ -74,6 +74,9 @@ export async function showFrame(app) {
     if (wasLogin && !isLogin) {
       openedPath = ''; // Reopen the page to refetch data requested before the login.
       show();
+    } else if (isLogin && !wasLogin) {
+      // A modal dialog would block the login form, and show the previous session's data.
+      document.querySelectorAll('dialog').forEach(dialog => dialog.close());
     }
 
     wasLogin = isLogin;

@@ -1,8 +1,11 @@
 // @ts-check
-import { get, post, sentence } from '../core/api.js';
+import { del, get, namedDatabase, post, sentence } from '../core/api.js';
+import { showFailure } from '../core/dialog.js';
 import { h } from '../core/dom.js';
-import { setLogin } from '../core/live.js';
+import { live, setLogin } from '../core/live.js';
 import { parse, replace } from '../core/router.js';
+import { forgetOwner } from '../core/stored.js';
+import { addressOf, isHostOf } from './databases.js';
 
 const state = { kind: 'password', error: '', isBusy: false };
 
@@ -20,7 +23,44 @@ export async function takeLink() {
   }
 }
 
-export function loginPage() {
+export async function logOut() {
+  try {
+    await del('/api/v1/login');
+    forgetOwner();
+  } catch (error) {
+    showFailure('You are still logged in', error);
+  }
+}
+
+/** Returns the page to show instead of the console, or null if the user may use the selected database. */
+export function entryPage() {
+  const { login } = live;
+  const isNamed = namedDatabase !== null && namedDatabase.toLowerCase() !== 'default';
+  return live.state === 'login'
+    ? loginPage()
+    : isNamed && login?.name && !login.admin && !login.application
+      ? noAccessPage(login.name)
+      : null;
+}
+
+/** @param {string} user */
+function noAccessPage(user) {
+  return h(
+    'main.login',
+    { key: 'no access' },
+    h(
+      'div.panel',
+      h('img', { src: 'icon.svg', alt: '', width: 36, height: 36 }),
+      h('h1', `No access to ${namedDatabase}`),
+      h('p', 'You are logged in as ', h('strong', user), '. Only administrators can open a named database here.'),
+      !isHostOf(namedDatabase) &&
+        h('a.button.primary', { href: addressOf('default', '') }, 'Open the default database'),
+      h('button', { type: 'button', onclick: logOut }, 'Log in as another user'),
+    ),
+  );
+}
+
+function loginPage() {
   const isToken = state.kind === 'token';
   return h(
     'main.login',

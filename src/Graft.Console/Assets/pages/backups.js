@@ -1,16 +1,16 @@
 // @ts-check
 // The backups page: downloads and restores full copies of the database.
 
-import { address, databaseFlag, get, namedDatabase } from '../core/api.js';
+import { databaseFlag, get, namedDatabase } from '../core/api.js';
 import { command, heading, notice, panel, when } from '../core/blocks.js';
-import { tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { nodeName, size } from '../core/format.js';
 import { has, live, mayChange, servingNode } from '../core/live.js';
 import { to } from '../core/router.js';
 import { archivePanel, watchArchive } from '../parts/archive.js';
+import { downloadBackup } from '../parts/download.js';
 import { verdict } from '../parts/health.js';
-import { backupName, restore } from '../parts/restore.js';
+import { restore } from '../parts/restore.js';
 import { undoPanel } from '../parts/undo.js';
 
 /** @type {import('../core/page.js').Create} */
@@ -82,12 +82,13 @@ export default function backups(page) {
       const isAlone = cluster !== null && ['No quorum', 'No leader'].includes(verdict(cluster).word);
       const isApplication = live.login?.application === true;
       const bytes = (own ? own.data : live.metric)?.database_size;
-      const link = address('/db/backup', {
-        compress: choice.form === 'gz',
-        fmt: choice.form === 'sql' && 'sql',
-        vacuum: choice.isSmall && choice.form !== 'sql',
-        noleader: isAlone,
-      });
+      const download = () =>
+        downloadBackup(choice.form === 'gz' ? 'db.gz' : choice.form, {
+          compress: choice.form === 'gz',
+          fmt: choice.form === 'sql' && 'sql',
+          vacuum: choice.isSmall && choice.form !== 'sql',
+          noleader: isAlone,
+        });
       return [
         heading('Backups'),
         choice.restored &&
@@ -139,18 +140,7 @@ export default function backups(page) {
                 `The cluster has no leader, so the backup uses the local data of ${nodeName(servingNode())}. ` +
                   'Recent writes may be missing.',
               ),
-            h(
-              'div.actions',
-              h(
-                'a.button.primary',
-                {
-                  href: link,
-                  download: backupName(choice.form === 'gz' ? 'db.gz' : choice.form),
-                  onclick: () => tell('Backup download started'),
-                },
-                'Download',
-              ),
-            ),
+            h('div.actions', h('button.primary', { type: 'button', onclick: download }, 'Download')),
             h(
               'details',
               h('summary', 'Schedule nightly backups'),

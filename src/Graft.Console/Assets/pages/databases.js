@@ -157,6 +157,10 @@ function create() {
       const name = form.name.trim();
       const maxSize = form.max_size.trim();
       const body = { name, max_size: maxSize || null, request_id: `${attempt} ${name} ${maxSize}` };
+      if (!/^0?$|^\d+(\.\d+)? ?([KMGT]i?B?|B)$/i.test(maxSize)) {
+        throw new Error('The size limit must be a number with a unit, such as 500MiB or 5GiB, or 0 for no limit.');
+      }
+
       await post('/api/v1/databases', body, { query: { timeout: nodeTimeout }, timeout, signal });
       tell(`Created ${name}`);
     },

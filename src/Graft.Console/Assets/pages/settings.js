@@ -1,11 +1,11 @@
 // @ts-check
-import { databaseFlag, del, get, namedDatabase, sentence } from '../core/api.js';
+import { databaseFlag, get, namedDatabase } from '../core/api.js';
 import { command, heading, panel, pending, when } from '../core/blocks.js';
-import { tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { limit, moment, span } from '../core/format.js';
-import { live, refreshLogin, servingNode } from '../core/live.js';
+import { live, servingNode } from '../core/live.js';
 import { change, settings } from '../core/settings.js';
+import { logOut } from '../frame/login.js';
 
 /** @type {import('../core/page.js').Create} */
 export default function settingsPage(page) {
@@ -30,16 +30,6 @@ export default function settingsPage(page) {
       }),
       h('span', title, h('br'), h('span.quiet', hint)),
     );
-
-  const logOut = async () => {
-    try {
-      await del('/api/v1/login');
-    } catch (error) {
-      tell(sentence(error));
-    }
-
-    await refreshLogin();
-  };
 
   return {
     isLive: true,

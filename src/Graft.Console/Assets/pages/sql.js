@@ -9,6 +9,7 @@ import { h, own } from '../core/dom.js';
 import { plural, span } from '../core/format.js';
 import { onKey } from '../core/keys.js';
 import { replace, to } from '../core/router.js';
+import { stored, whenOwned } from '../core/stored.js';
 import { dangerOf, targetOf } from '../sql/danger.js';
 import { explain, fetchTables, knownTables, levelOf, levels, read, reading, write } from '../sql/data.js';
 import { Editor } from '../sql/editor.js';
@@ -19,11 +20,10 @@ import { locate } from '../sql/locate.js';
 import { planTree } from '../sql/plan.js';
 import { Outcome, firstLine } from '../sql/result.js';
 import { whyNotWrite } from '../sql/rights.js';
+import { undoneByScript } from '../sql/rollbacks.js';
 import { split, statementAt } from '../sql/tokens.js';
 
 /** @typedef {import('../sql/tokens.js').Statement} Statement */
-
-const draft = 'graft.sql.text';
 
 /** State that survives navigation between pages, until the console is closed. */
 const kept = { allowsWrites: false };
@@ -35,12 +35,13 @@ export default function sql(page) {
 
 class Desk {
   isLive = true;
-  history = new History(localStorage);
+  history = new History(stored('localStorage'));
+  draft = stored('sessionStorage');
   /** @type {Outcome[]} */
   outcomes = [];
   /**
-   * @type {{ text: string, more: string, place: import('../sql/editor.js').Place | null, canReadHere: boolean }
-   *   | null}
+   * @type {{ text: string, more: string, sql?: string, place: import('../sql/editor.js').Place | null,
+   *   canReadHere: boolean } | null}
    */
   failure = null;
   /** @type {AbortController | null} */
@@ -54,11 +55,11 @@ class Desk {
     this.page = page;
     this.editor = new Editor({
       label: 'SQL',
-      text: sessionStorage.getItem(draft) ?? '',
+      text: '',
       tables: knownTables,
       changed: () => {
         this.isAsked = false;
-        sessionStorage.setItem(draft, this.editor.text.slice(0, 1_000_000));
+        this.draft.setItem('text', this.editor.text.slice(0, 1_000_000));
         page.update();
       },
     });
@@ -76,6 +77,10 @@ class Desk {
     );
     page.every(1000, () => this.running && page.update());
     this.moved();
+    whenOwned.then(() => {
+      this.editor.text ||= this.draft.getItem('text') ?? '';
+      page.update();
+    });
   }
 
   /** Loads the statement and the read level that another page passed in the URL. */
@@ -148,7 +153,7 @@ class Desk {
             : isWrite
               ? 'Canceled. The outcome is unknown: the write may still have been applied.'
               : 'Canceled.',
-        more: '',
+        more: isWrite && isRejected(error) && !/nothing was/i.test(sentence(error)) ? 'Nothing was stored.' : '',
         place: null,
         canReadHere:
           !isWrite &&
@@ -167,7 +172,7 @@ class Desk {
 
   /** @param {Statement[]} statements @param {AbortSignal} signal */
   async #read(statements, signal) {
-    for (const statement of statements) {
+    for (const [i, statement] of statements.entries()) {
       if (/^EXPLAIN\s+QUERY\s+PLAN\s/i.test(statement.sql)) {
         await this.#explain({ ...statement, sql: statement.sql.replace(/^EXPLAIN\s+QUERY\s+PLAN\s+/i, '') }, signal);
         continue;
@@ -175,7 +180,7 @@ class Desk {
 
       const result = await read(statement.sql, { level: reading.level, signal });
       if (result.error !== null && result.rows.length === 0) {
-        await this.#fail(statement, result.error, signal);
+        await this.#fail(statement, result.error, signal, progressOf(i, statements.length));
         return;
       }
 
@@ -186,29 +191,38 @@ class Desk {
 
   /** @param {Statement[]} statements @param {AbortSignal} signal */
   async #write(statements, signal) {
-    const ownTransaction = statements.some(each => /^(BEGIN|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE)$/.test(each.verb));
     const results = await write(
       statements.map(each => each.sql),
-      { signal, ownTransaction },
+      { signal },
     );
     const failed = results.findIndex(each => each.error !== null);
+    const undone = undoneByScript(statements);
+    this.outcomes = results.slice(0, failed < 0 ? undefined : failed).map((result, i) => {
+      const outcome = new Outcome(this.page, statements[i], result, reading.level);
+      outcome.isRolledBack = statements[i].writes && (failed >= 0 || undone.has(i));
+      return outcome;
+    });
     if (failed >= 0) {
-      await this.#fail(statements[Math.min(failed, statements.length - 1)], results[failed].error ?? '', signal);
-      const isWhole = statements.length > 1 && !ownTransaction;
-      Object.assign(this.failure ?? {}, { more: isWhole ? 'None of the statements were applied.' : '' });
-      return;
+      const error = results[failed].error ?? '';
+      const more = failed < statements.length ? progressOf(failed, statements.length) : 'The commit failed.';
+      await this.#fail(statements[failed], error, signal, `${more} Nothing was stored.`.trim());
     }
-
-    this.outcomes = results.map((result, i) => new Outcome(this.page, statements[i], result, reading.level));
   }
 
-  /** @param {Statement} statement @param {string} message @param {AbortSignal} signal */
-  async #fail(statement, message, signal) {
+  /**
+   * @param {Statement | undefined} statement The statement that failed, if the error belongs to one.
+   * @param {string} message @param {AbortSignal} signal @param {string} [more] What the failure means for the script.
+   */
+  async #fail(statement, message, signal, more = '') {
     const errorOf = async (/** @type {string} */ sql) => (await explain(sql, signal)).error;
-    const place = await locate(statement.sql, message, errorOf).catch(() => null);
-    const found = place && { start: place.start + statement.start, end: place.end + statement.start };
-    this.failure = { text: message, more: '', place: found, canReadHere: false };
-    this.editor.mark(found);
+    const token = statement && (await locate(statement.sql, message, errorOf).catch(() => null));
+    const place = statement
+      ? token
+        ? { start: token.start + statement.start, end: token.end + statement.start }
+        : { start: statement.start, end: statement.end }
+      : null;
+    this.failure = { text: message, more, sql: statement?.sql, place, canReadHere: false };
+    this.editor.mark(place);
   }
 
   /** @param {Statement} statement @param {AbortSignal} signal */
@@ -384,12 +398,13 @@ class Desk {
       notice(
         'error',
         failureText(failure.text),
+        failure.sql && h('p', h('code', firstLine(failure.sql))),
         failure.more && h('p', failure.more),
         place &&
           h(
             'button.small',
             { type: 'button', onclick: () => this.editor.select(place) },
-            `Go to ${this.editor.text.slice(place.start, place.end).slice(0, 40)} on line ${line}`,
+            `Go to line ${line}`,
           ),
         failure.canReadHere &&
           h(
@@ -434,6 +449,18 @@ class Desk {
       )
     );
   }
+}
+
+/** Whether the node ran a write, and rejected it as a whole. @param {unknown} error */
+const isRejected = error => error instanceof ApiError && error.status === 200;
+
+/** Describes how far a script ran. @param {number} failed The failed statement's index. @param {number} total */
+function progressOf(failed, total) {
+  const skipped = total - failed - 1;
+  return total === 1
+    ? ''
+    : `Statement ${failed + 1} of ${total} failed` +
+        (skipped === 0 ? '.' : `, and ${plural(skipped, 'later statement')} didn't run.`);
 }
 
 /** Returns why the user can't run these writes, or null if they can. @param {Statement[]} writes */

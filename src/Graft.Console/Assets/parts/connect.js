@@ -49,7 +49,7 @@ export function connectPanel(nodes, access) {
       h(
         'p.quiet',
         'Get a TOKEN with ',
-        h('code', `graft token create${databaseFlag}`),
+        h('code', `graft token create USER${databaseFlag}`),
         '. A libSQL client takes it as authToken.',
       ),
   );

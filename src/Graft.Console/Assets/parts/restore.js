@@ -8,6 +8,8 @@ import { h } from '../core/dom.js';
 import { nodeName, plural, size } from '../core/format.js';
 import { live, servingNode } from '../core/live.js';
 import { fetchCurrentSchema } from '../core/schema.js';
+import { hasNamedDatabases } from '../frame/databases.js';
+import { downloadBackup } from './download.js';
 import { examine } from './given.js';
 
 /** @param {File} file @returns {Promise<boolean>} Whether the data was replaced. */
@@ -71,7 +73,11 @@ export async function restore(file) {
         !isEmpty &&
           h(
             'p',
-            h('a', { href: address('/db/backup', { partial: true }), download: backupName('db') }, 'Download a backup'),
+            h(
+              'button.small',
+              { type: 'button', onclick: () => downloadBackup('db', { partial: true }) },
+              'Download a backup',
+            ),
             ' of the current data first, so that you can roll back.',
           ),
         progress &&
@@ -90,7 +96,7 @@ export async function restore(file) {
     },
     action: isEmpty ? 'Restore' : isDatabase ? 'Replace all data' : 'Run SQL',
     isDangerous: isDatabase && !isEmpty,
-    typed: isEmpty ? undefined : name,
+    typed: isEmpty ? undefined : hasNamedDatabases() ? (namedDatabase ?? 'default') : name,
     act: async signal => {
       const timer = setInterval(async () => {
         const load = await get('/api/v1/load').catch(() => null);
@@ -190,12 +196,6 @@ export function explain(failure, name) {
     ? `${name} is corrupt. Nothing was changed. To recover the readable data, run this command and restore ` +
         `rescued.sql instead: sqlite3 ${name} .recover > rescued.sql`
     : failure;
-}
-
-/** @param {string} ending @returns {string} The file name for a backup taken now. */
-export function backupName(ending) {
-  const time = new Date().toISOString().slice(0, 16).replace('T', '-').replace(':', '');
-  return `${namedDatabase ?? 'graft'}-${time}.${ending}`;
 }
 
 /** @param {string} text A response body from which to extract the error; the result is empty if there is none. */

@@ -56,7 +56,12 @@ export const reading = { level: levels[0].name };
 /** @param {string} name */
 export const levelOf = name => levels.find(level => level.name === name) ?? levels[0];
 
+/** The limits of a result that the browser holds in memory. */
+export const allRows = 1_000_000;
 const charactersMax = 64 << 20;
+
+// The console ends a read at its own limits. The node's lower defaults would fail the query instead.
+const unlimited = 2 ** 31 - 1;
 
 const writer = new Writer({
   open: async () => (await post('/api/v1/sessions', undefined, { query: { lifetime: '1h' } })).session,
@@ -75,6 +80,8 @@ export async function read(statement, { rowsMax = 1000, level = reading.level, s
     query: {
       typing: 'lossless',
       format: 'ndjson',
+      max_rows: unlimited,
+      max_bytes: unlimited,
       db_timeout: `${seconds}s`,
       timeout: '15s',
       ...levelOf(level).query,
@@ -119,17 +126,18 @@ export async function readChange({ sql, parameters }, options) {
 }
 
 /**
- * Runs a batch that contains writes. The batch is atomic unless `ownTransaction` is set.
+ * Runs a batch that contains writes. The batch is atomic, even if it has its own BEGIN and COMMIT.
  * @param {(string | [string, ...Value[]])[]} statements
- * @param {{ signal?: AbortSignal, ownTransaction?: boolean }} [options] `ownTransaction`: they include BEGIN and COMMIT
- * @returns {Promise<Result[]>} Up to the first error.
+ * @param {{ signal?: AbortSignal }} [options]
+ * @returns {Promise<Result[]>} Up to the first error. If the commit fails, its error follows the statements' results.
+ * @throws {ApiError} Also if the node rejects the batch as a whole.
  */
-export async function write(statements, { signal, ownTransaction = false } = {}) {
+export async function write(statements, { signal } = {}) {
   const start = performance.now();
   const send = (/** @type {object} */ more) =>
     writer.write(key =>
       call('POST', '/db/execute', {
-        query: { typing: 'lossless', all_results: true, transaction: !ownTransaction, timeout: '30s', ...more },
+        query: { typing: 'lossless', all_results: true, transaction: true, timeout: '30s', ...more },
         headers: { 'Idempotency-Key': key },
         body: statements,
         timeout: 0,
@@ -142,6 +150,10 @@ export async function write(statements, { signal, ownTransaction = false } = {})
     // Retry with a larger budget. A write of more than ten million steps waits until no other such write is running.
     response = await send({ step_budget: 100_000_000, timeout: '120s' });
     answer = await response.json();
+  }
+
+  if (answer.error) {
+    throw new ApiError(answer.error, 200);
   }
 
   const took = performance.now() - start;

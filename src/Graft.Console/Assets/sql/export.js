@@ -1,7 +1,8 @@
 // @ts-check
 // Menus that copy or save rows.
 
-import { copy, tell } from '../core/dialog.js';
+import { databaseFlag } from '../core/api.js';
+import { copy, showFailure, tell } from '../core/dialog.js';
 import { h } from '../core/dom.js';
 import { plural } from '../core/format.js';
 import { knownTables } from './data.js';
@@ -108,7 +109,7 @@ export function menu(name, items) {
 /**
  * @param {string} table The name used in INSERT statements and in the file name.
  * @param {Rows} shown The rows to copy.
- * @param {() => Promise<Rows | null>} all Loads the rows to save; null skips saving.
+ * @param {() => Promise<Rows & { hasMore: boolean, error: string | null }>} all Loads the rows to save.
  */
 export function exportMenus(table, shown, all) {
   return [
@@ -129,16 +130,28 @@ export function exportMenus(table, shown, all) {
         name,
         title,
         act: async () => {
-          const rows = await all();
-          if (rows) {
+          try {
+            tell('Exporting…');
+            const rows = await all();
+            if (rows.error !== null || rows.hasMore) {
+              throw new Error(rows.error ?? tooLarge(rows.rows.length));
+            }
+
             save(`${table.replace(/[^\p{L}\p{N}_-]+/gu, '-')}.${ending}`, mark + write(rows, table));
             tell(`Exported ${plural(rows.rows.length, 'row')}`);
+          } catch (error) {
+            showFailure('Nothing was exported', error);
           }
         },
       })),
     ),
   ];
 }
+
+/** @param {number} rows The number of rows that fit. */
+const tooLarge = rows =>
+  `The result is too large for the browser, which stopped after ${plural(rows, 'row')}. Select fewer rows, or run ` +
+  `graft sql${databaseFlag} --csv "QUERY" > rows.csv in a terminal.`;
 
 /** @param {string} name @param {BlobPart} content */
 export function save(name, content) {

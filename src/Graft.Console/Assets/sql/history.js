@@ -5,11 +5,11 @@
  * @typedef {{sql: string, time: number, pinned: boolean, ok: boolean}} Entry
  */
 
-const key = 'graft.sql.history';
+const key = 'history';
 const entriesMax = 200;
 const charactersMax = 20_000;
 
-/** The statement history, backed by `localStorage` or by a substitute in tests. */
+/** The statement history of one user in one database. */
 export class History {
   /** @param {Pick<Storage, 'getItem' | 'setItem'>} storage */
   constructor(storage) {

@@ -48,7 +48,9 @@ export function historyList(history, page, take) {
     entries.length === 0
       ? h(
           'p.quiet',
-          search ? 'No statements match your search.' : 'Statements you run are saved here, in this browser only.',
+          search
+            ? 'No statements match your search.'
+            : 'Statements you run in this database are saved in this browser until you log out.',
         )
       : h(
           'ul',

@@ -33,7 +33,7 @@ export async function parseLines(reader, rowsMax, charactersMax) {
       const parsed = JSON.parse(begun.join('') + line);
       begun = [];
       if (Array.isArray(parsed)) {
-        if (answer.rows.length >= rowsMax || characters > charactersMax) {
+        if (answer.rows.length >= rowsMax) {
           return { ...answer, hasMore: true };
         }
 
@@ -44,6 +44,11 @@ export async function parseLines(reader, rowsMax, charactersMax) {
         answer.columns = parsed.columns ?? [];
         answer.error = parsed.error ?? null;
       }
+    }
+
+    if (characters > charactersMax) {
+      const error = answer.rows.length > 0 ? null : 'The first row is too large to display. Select less data.';
+      return { ...answer, hasMore: true, error };
     }
 
     begun.push(rest);

@@ -8,7 +8,7 @@ import { count, latency, plural } from '../core/format.js';
 import { has } from '../core/live.js';
 import { to } from '../core/router.js';
 import { cellBar, showValue } from './cell.js';
-import { levelOf, read } from './data.js';
+import { allRows, levelOf, read } from './data.js';
 import { exportMenus } from './export.js';
 import { Grid } from './grid.js';
 import { planTree } from './plan.js';
@@ -20,7 +20,6 @@ import { planTree } from './plan.js';
  */
 
 const rowsMax = 1000;
-const allRows = 1_000_000;
 
 let outcomes = 0;
 
@@ -29,6 +28,9 @@ export class Outcome {
   key = ++outcomes;
   grid = new Grid();
   isBusy = false;
+  /** The number of rows that were requested. A result with fewer has reached the size limit, or is complete. */
+  requested = rowsMax;
+  isRolledBack = false;
   /** @type {Step[] | null} */
   plan = null;
 
@@ -52,6 +54,7 @@ export class Outcome {
     this.page.update();
     try {
       const result = await read(this.statement.sql, { level: this.level, rowsMax: most, signal: this.page.signal });
+      this.requested = result.error === null ? most : this.requested;
       this.result = result.error === null ? result : { .../** @type {Result} */ (this.result), error: result.error };
     } catch (error) {
       if (!this.page.signal.aborted) {
@@ -74,7 +77,7 @@ export class Outcome {
   /** @param {Result} result */
   #rows(result) {
     const { columns, rows, hasMore } = result;
-    const title = hasMore ? `First ${plural(rows.length, 'row')}` : plural(rows.length, 'row');
+    const title = `${hasMore ? 'First ' : ''}${plural(rows.length, 'row')}${this.isRolledBack ? ', rolled back' : ''}`;
     const cell = this.grid.cell;
     const value = rows[cell.row]?.[cell.column];
     this.grid.show({
@@ -95,19 +98,16 @@ export class Outcome {
         h(
           'div.result-actions',
           hasMore &&
+            rows.length === this.requested &&
             rows.length < allRows &&
             h(
               'button.small',
               { type: 'button', disabled: this.isBusy, onclick: () => this.more(next) },
               this.isBusy ? 'Loading…' : `Load up to ${count(next)}`,
             ),
-          exportMenus(tableOf(this.statement.sql), { columns, rows }, async () => {
-            if (hasMore) {
-              await this.more(allRows);
-            }
-
-            return this.result?.error ? null : this.result;
-          }),
+          exportMenus(tableOf(this.statement.sql), { columns, rows }, async () =>
+            hasMore ? read(this.statement.sql, { level: this.level, rowsMax: allRows }) : result,
+          ),
         ),
       ),
       result.error && notice('error', h('p', { role: 'alert' }, result.error)),
@@ -123,7 +123,7 @@ export class Outcome {
       { key: this.key, 'aria-label': 'Result' },
       h(
         'header.panel-head',
-        h('h2', changed ? `${plural(changed, 'row')} affected` : 'Done'),
+        h('h2', this.isRolledBack ? 'Rolled back' : changed ? `${plural(changed, 'row')} affected` : 'Done'),
         this.result && this.#facts(this.result),
       ),
       h('code.quiet.one-line', firstLine(this.statement.sql)),

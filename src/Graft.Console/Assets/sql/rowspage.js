@@ -7,7 +7,7 @@ import { h, own } from '../core/dom.js';
 import { count, plural } from '../core/format.js';
 import { go, replace, to } from '../core/router.js';
 import { cellBar } from './cell.js';
-import { fetchTables, knownTables, levelOf, levels, read, readChange, reading } from './data.js';
+import { allRows, fetchTables, knownTables, levelOf, levels, read, readChange, reading } from './data.js';
 import { exportMenus, menu } from './export.js';
 import { filterForm, filterText } from './filterform.js';
 import { Grid } from './grid.js';
@@ -309,12 +309,10 @@ class RowsPage {
           h('button.small', { type: 'button', onclick: () => this.choose({ page: page + 1 }) }, 'Next'),
         h(
           'div.result-actions',
-          exportMenus(table.name, this.#shown(table, result), async () =>
-            this.#shown(
-              table,
-              await readChange(selectRows(table, { ...this.choice, limit: 1_000_000 }), { rowsMax: 1_000_000 }),
-            ),
-          ),
+          exportMenus(table.name, this.#shown(table, result), async () => {
+            const query = selectRows(table, { ...this.choice, limit: allRows + 1 });
+            return this.#shown(table, await readChange(query, { rowsMax: allRows }));
+          }),
         ),
       ),
     ];
@@ -344,6 +342,7 @@ class RowsPage {
   #shown(table, result) {
     const hidden = keyOf(table)?.rowid ? 1 : 0;
     return {
+      ...result,
       columns: result.columns.slice(hidden),
       rows: hidden ? result.rows.map(row => row.slice(hidden)) : result.rows,
     };
