@@ -61,6 +61,22 @@ public sealed class SqlScriptTests(Browser browser)
         Assert.Equal("1,2,3,4", await ReadIdsAsync(server));
     }
 
+    [Fact]
+    public async Task A_savepoint_stores_all_of_its_statements_or_none()
+    {
+        await using GraftTestServer server = await SingleNode.StartAsync(People);
+        await using BrowserSession visit = await browser.OpenAsync(new($"http://{server.Server.Address}"));
+        ILocator results = visit.Page.Locator(".result h2");
+        await visit.GoAsync("#/sql", "SQL");
+
+        await visit.RunAsync("SAVEPOINT s; INSERT INTO people(id) VALUES(4); RELEASE s");
+        await Assertions.Expect(results).ToHaveTextAsync(["Done", "1 row affected", "Done"]);
+        await visit.RunAsync("SAVEPOINT s; DELETE FROM people; INSERT INTO people(id) VALUES('x'); RELEASE s");
+        await Assertions.Expect(results).ToHaveTextAsync(["Rolled back", "Rolled back"]);
+
+        Assert.Equal("1,2,3,4", await ReadIdsAsync(server));
+    }
+
     private static async Task<string> ReadIdsAsync(GraftTestServer server)
     {
         SqlRead read = await server.Server.Database.QueryAsync(
