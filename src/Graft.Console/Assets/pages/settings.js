@@ -71,7 +71,10 @@ export default function settingsPage(page) {
         h(
           'div.stack',
           pending(status),
-          status.data?.store.sqlite3 && !live.login?.application && clusterPanel(status.data.store.sqlite3),
+          // This panel arrives late. Without a key, it would take over the next one's elements, including "Log out".
+          status.data?.store.sqlite3 &&
+            !live.login?.application &&
+            h('div', { key: 'cluster' }, clusterPanel(status.data.store.sqlite3)),
           panel(
             'Authentication',
             live.login?.required
