@@ -272,9 +272,12 @@ internal sealed class HttpApi : IAsyncDisposable
             return true;
         }
 
-        Caller? caller = exchange.Database is { } named
-            ? named.Caller
-            : await DatabaseResolver.IdentifyAsync(_logins, exchange.Http, route);
+        // A named database identified its caller for the default database's route, for which an observer may suffice.
+        // If this route needs more, it waits for the accounts.
+        Caller? caller =
+            exchange.Database is { } named && !ReferenceEquals(named.Caller, Caller.Observer)
+                ? named.Caller
+                : await DatabaseResolver.IdentifyAsync(exchange.Database?.Logins ?? _logins, exchange.Http, route);
         if (caller is null)
         {
             await DatabaseResolver.RefuseLoginAsync(exchange);

@@ -24,6 +24,17 @@ public sealed class DatabaseOperationsTests
     public Task Replacing_all_servers_under_load_loses_no_write() => ReplaceAllAsync(servers: 3, databases: 20);
 
     [Fact]
+    public async Task An_anonymous_client_has_full_access_to_a_database_that_was_just_created()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync();
+        Parse(await server.Client.PostAsync($"/api/v1/databases?{Timeout}", """{"name":"shop"}"""));
+
+        string response = await server.Client.GetAsync("/api/v1/archive?database=shop");
+
+        Assert.StartsWith("200", response, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Health_and_metrics_name_a_database_until_it_is_dropped()
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
