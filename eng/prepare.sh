@@ -88,14 +88,17 @@ extract_release() {
   sed -i.original -e 's/PublishTrimmed=true/PublishTrimmed=false/' \
     -e 's/PublishReadyToRun=true/PublishReadyToRun=false -p:GenerateDocumentationFile=false -p:Nullable=annotations/' \
     package
+  # The release may name an SDK that is no longer installed. Its target framework stays the same.
+  cp "$root/global.json" .
 }
 
 # build_released PROJECT
-# Builds in the tree that the release's ./package uses, so that each library is compiled only once.
+# Builds in the tree that the release's ./package uses, so that each library is compiled only once. The program runs on
+# the installed runtime if its own is missing.
 build_released() {
   local tree=$path/artifacts/published/Graft.Cli-linux-x64-build
   (cd "$path" && dotnet build "$1" --configuration Release "${without_checks[@]}" -p:NuGetAudit=false \
-    -p:GenerateDocumentationFile=false -p:DebugType=none -p:ArtifactsPath="$tree")
+    -p:GenerateDocumentationFile=false -p:DebugType=none -p:RollForward=Major -p:ArtifactsPath="$tree")
   path=$tree/bin/${1##*/}/release/${1##*/}.dll
 }
 

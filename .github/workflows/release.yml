@@ -64,7 +64,7 @@ jobs:
       - run: sha256sum --check SHA256SUMS
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       # Also pushes the symbols. Skipping duplicates lets a maintainer rerun the job after a partial upload.
       - run: dotnet nuget push '*.nupkg' --source https://api.nuget.org/v3/index.json --api-key "$KEY" --skip-duplicate
         env:

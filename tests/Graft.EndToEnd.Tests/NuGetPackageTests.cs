@@ -87,7 +87,7 @@ public sealed class NuGetPackageTests : IDisposable
             """
         );
         Type("dotnet build -warnaserror");
-        Type("bin/Debug/net10.0/Shop", "ann\n");
+        Type("bin/Debug/net11.0/Shop", "ann\n");
         await _session.AssertAsync(_bound.Token);
     }
 

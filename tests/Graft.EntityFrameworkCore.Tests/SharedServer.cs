@@ -6,7 +6,7 @@ using Microsoft.EntityFrameworkCore;
 [assembly: AssemblyFixture(typeof(Graft.EntityFrameworkCore.Tests.SharedServer))]
 
 // The tests share the default database, and each one begins by emptying it.
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Xunit.v3.Parallelization(Mode = Xunit.Sdk.ParallelMode.None)]
 
 namespace Graft.EntityFrameworkCore.Tests;
 

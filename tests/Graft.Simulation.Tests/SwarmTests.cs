@@ -51,8 +51,8 @@ public sealed class SwarmTests
 
     [Theory]
     [InlineData(
-        """{"runtimeOptions":{"tfm":"net10.0"}}""",
-        """{"runtimeOptions":{"tfm":"net10.0","configProperties":{"Graft.PlantedBug":"TimeGoesBack"}}}"""
+        """{"runtimeOptions":{"tfm":"net11.0"}}""",
+        """{"runtimeOptions":{"tfm":"net11.0","configProperties":{"Graft.PlantedBug":"TimeGoesBack"}}}"""
     )]
     [InlineData(
         """{"runtimeOptions":{"configProperties":{"System.GC.Server":false}}}""",

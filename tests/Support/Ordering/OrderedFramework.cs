@@ -14,7 +14,7 @@ namespace Graft.Testing;
 internal sealed class OrderedFramework : XunitTestFramework
 {
     protected override ITestFrameworkExecutor CreateExecutor(Assembly assembly) =>
-        new Executor(new XunitTestAssembly(assembly, null, assembly.GetName().Version));
+        new Executor(new XunitTestAssembly(assembly, configFilePath: null, assemblyName: null));
 
     private sealed class Executor(IXunitTestAssembly assembly) : XunitTestFrameworkExecutor(assembly)
     {
