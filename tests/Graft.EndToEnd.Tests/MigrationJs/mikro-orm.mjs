@@ -9,16 +9,12 @@ export async function mikroOrm ({ path }, insertRows) {
 async function updateSchema (dbName, name) {
   const id = { type: 'number', primary: true }
   const email = { type: 'string', nullable: true, unique: true }
-  const entities = [
-    new EntitySchema({ name: 'Author', properties: { id, name, email } }),
-    new EntitySchema({
-      name: 'Book',
-      properties: { id, title: { type: 'string' }, author: { kind: 'm:1', entity: 'Author', deleteRule: 'cascade' } }
-    })
-  ]
-  const orm = await MikroORM.init({ dbName, entities })
+  const Author = new EntitySchema({ name: 'Author', properties: { id, name, email } })
+  const author = { kind: 'm:1', entity: () => Author, deleteRule: 'cascade' }
+  const Book = new EntitySchema({ name: 'Book', properties: { id, title: { type: 'string' }, author } })
+  const orm = await MikroORM.init({ dbName, entities: [Author, Book] })
   try {
-    await orm.schema.updateSchema()
+    await orm.schema.update()
   } finally {
     await orm.close()
   }

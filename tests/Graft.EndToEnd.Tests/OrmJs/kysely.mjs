@@ -1,6 +1,7 @@
 import { LibsqlDialect } from '@libsql/kysely-libsql'
-import { Kysely, Migrator, sql } from 'kysely'
+import { Kysely, sql } from 'kysely'
 import { jsonArrayFrom, jsonObjectFrom } from 'kysely/helpers/sqlite'
+import { Migrator } from 'kysely/migration'
 import { compare, errorOf } from './compare.mjs'
 
 const migrations = {

@@ -128,7 +128,7 @@ function create() {
   // With the same ID, a second attempt after a timeout finishes the creation instead of finding the name taken.
   const attempt = crypto.getRandomValues(new Uint32Array(4)).join('-');
 
-  /** @param {keyof form} name @param {string} title @param {string} hint @param {() => void} update */
+  /** @param {keyof typeof form} name @param {string} title @param {string} hint @param {() => void} update */
   const field = (name, title, hint, update) =>
     h(
       'label.field',
