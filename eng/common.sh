@@ -33,6 +33,21 @@ require_sdk() {
   fi
 }
 
+# Fails with an explanation unless Node.js 26 or later and npm are on the PATH. npm only warns about "engines".
+check_node() {
+  local wanted=26 found
+  found=$(node --version 2>/dev/null) || found=none
+  if [[ ! $found =~ ^v([0-9]+) ]] || ((BASH_REMATCH[1] < wanted)); then
+    echo "Node.js $wanted or later must be on the PATH (found: $found). Get it from https://nodejs.org." >&2
+    return 3
+  fi
+
+  if ! command -v npm >/dev/null; then
+    echo "npm must be on the PATH. It comes with Node.js from https://nodejs.org." >&2
+    return 3
+  fi
+}
+
 # end_compiler NAME
 # Stops the compiler server of a build with -p:SharedCompilationId=NAME, which would otherwise idle for ten minutes.
 end_compiler() {

@@ -144,6 +144,7 @@ prepare() {
       build_released tests/Graft.Sqlite.Tests
       ;;
     *Js)
+      check_node
       project=$root/tests/Graft.EndToEnd.Tests/$1
       cached "$1-$(git hash-object "$project/package-lock.json")" install_npm "$project"
       ;;

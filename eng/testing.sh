@@ -75,7 +75,9 @@ write_solution() {
 # Installs the programs that ./test --all needs, with apt-get. That requires root; otherwise it prints the command.
 install_tools() {
   local missing=() each
-  for each in strace shellcheck zsh chromium python3 curl openssl gcc make node:nodejs npm go:golang-go \
+  # Debian's Node.js is too old, so this doesn't install it.
+  check_node || echo "The tests that need Node.js will fail."
+  for each in strace shellcheck zsh chromium python3 curl openssl gcc make go:golang-go \
     pgrep:procps script:bsdutils systemd-analyze:systemd; do
     command -v "${each%:*}" >/dev/null || missing+=("${each#*:}")
   done

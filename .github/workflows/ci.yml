@@ -34,6 +34,9 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       # The S3 tests use micromamba to install SeaweedFS.
       - uses: mamba-org/setup-micromamba@v2
         with:
@@ -62,5 +65,8 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - run: ./graft demo --no-input --seconds 20
       - run: ./test

@@ -58,6 +58,23 @@ public sealed class ScriptTests
         Assert.Equal(0, process.ExitCode);
     }
 
+    [Theory]
+    [InlineData("echo v20.20.2", 3)]
+    [InlineData("return 127", 3)]
+    [InlineData("echo v26.0.0", 0)]
+    [InlineData("echo v100.1.0", 0)]
+    public void A_missing_or_old_nodejs_is_rejected(string node, int expected)
+    {
+        Prerequisite.RequireProgram("bash");
+        string script = $"source eng/common.sh; node() {{ {node}; }}; npm() {{ :; }}; check_node 2>/dev/null";
+        var start = new ProcessStartInfo("bash", ["-c", script]) { WorkingDirectory = Repository.Root };
+
+        using Process process = Process.Start(start)!;
+        process.WaitForExit();
+
+        Assert.Equal(expected, process.ExitCode);
+    }
+
     private static bool IsScript(string file)
     {
         using StreamReader text = File.OpenText(file);
