@@ -57,6 +57,8 @@ class Response:
     rows: Spool = field(default_factory=Spool)
     changes: int = 0
     rowid: int | None = None
+    may_have_run: bool = False
+    """Whether the error comes from a proxy, which may have forwarded the request."""
 
     @property
     def code(self) -> str | None:
@@ -127,7 +129,7 @@ def read_rejection(reply: Reply) -> Response:
 def _parse(read: Callable[[Response, Json, int], None], response: Response, text: bytes) -> None:
     try:
         read(response, json.loads(text.decode()), len(text))
-    except (ValueError, LookupError, AttributeError) as error:
+    except (ValueError, LookupError, AttributeError, TypeError) as error:
         if is_from_handler(error):
             raise
         raise NetworkError(f"{type(error).__name__}: {error}") from error

@@ -38,16 +38,19 @@ class Reply:
 
     def blocks(self) -> Iterator[bytes]:
         """Returns the body as it arrives."""
+        if self.status in (204, 304):
+            return
         if "chunked" in self.headers.get("transfer-encoding", "").lower():
             while size := self._read_chunk_size():
                 yield from self._read_exactly(size)
-                self._read_line()
+                if self._read_line():
+                    raise NetworkError("the response has an invalid chunk")
             self._read_fields()
         elif (length := self.headers.get("content-length")) is not None:
             if not _LENGTH.fullmatch(length):
                 raise NetworkError("the response has an invalid length")
             yield from self._read_exactly(int(length))
-        elif self.status not in (204, 304):
+        else:
             self.will_close = True
             yield self._buffer[self._offset :]
             yield from iter(self._receive, b"")

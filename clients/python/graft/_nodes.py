@@ -14,6 +14,9 @@ from ._values import Json
 _BODY_BYTES_MAX = 96 << 20
 _DATABASE_ID = "x-graft-database-id"
 
+# Every response of a node has this header.
+_NODE_HEADER = "x-rqlite-version"
+
 # For this many seconds, the search for the leader skips a host that has failed or that isn't the leader.
 _SKIP_SECONDS = 30.0
 
@@ -74,7 +77,8 @@ class Nodes:
         self._connection: NodeConnection | None = None
         self._skipped: dict[Host, float] = {}
         self._has_connected = False
-        self._headers = {"Content-Type": "application/json"}
+        # Without Accept-Encoding, a proxy may compress the response (RFC 9110, section 12.5.3).
+        self._headers = {"Content-Type": "application/json", "Accept-Encoding": "identity"}
         if target.authorization:
             self._headers["Authorization"] = target.authorization
         if target.database:
@@ -160,7 +164,8 @@ class Nodes:
         message = f"{self._host}: {response.message}"
         if reply.status in (404, 405) and response.code != "NAMESPACE_NOT_FOUND":
             message = f"{self._host} isn't a SQLite server of Graft 0.6.0 or later (HTTP {reply.status})"
-            raise NodeError(message, is_temporary=self._has_connected)
+            # nginx replaces status 504 with 404 if its error page is missing.
+            raise NodeError(message, may_have_run=True, is_temporary=self._has_connected)
         if reply.status == 400 and not (response.code or self._has_connected or self._target.tls):
             raise NodeError(f"{message}; if the node uses TLS, add ca=FILE or tls=true", is_temporary=False)
         is_rejected = response.code == "UNAVAILABLE" or reply.headers.get("x-graft-outcome") == "rejected"
@@ -168,4 +173,6 @@ class Nodes:
             raise NodeError(message)
         if reply.status >= 500:
             raise NodeError(message, code=response.code, may_have_run=True)
+        # A proxy can report a timeout with any status, such as a redirect to a maintenance page.
+        response.may_have_run = not (response.code or _NODE_HEADER in reply.headers or reply.status == 413)
         return response

@@ -285,7 +285,8 @@ class Stream:
             if response.code not in ("OUTCOME_UNKNOWN", "STREAM_EXPIRED"):
                 # A script has no baton, so a second copy runs again, and can fail with an error that advises a retry.
                 is_script = not self._baton and request.steps[-1]["type"] == "sequence"
-                return (self._look_up(key) if is_script and response.sqlite_code & 0xFF == BUSY else None) or response
+                is_doubtful = response.may_have_run or (is_script and response.sqlite_code & 0xFF == BUSY)
+                return (self._look_up(key) if is_doubtful else None) or response
             reason = response.message
         except NodeError as error:
             if not error.may_have_run:

@@ -15,8 +15,24 @@ class Fault(Enum):
     TRUNCATE_RESPONSE = auto()
     BAD_GATEWAY = auto()
     """The node runs the request, and the client receives status 502."""
+    NOT_FOUND = auto()
+    """The same with status 404, as from nginx if its error page is missing."""
+    REDIRECT = auto()
+    """The same with status 302."""
+    OTHER_JSON = auto()
+    """The same with status 200 and a JSON array."""
     REPEAT_REQUEST = auto()
     """The node receives the request twice, and the client receives the second response."""
+    FORBID_REQUEST = auto()
+    """The proxy responds with status 403, and doesn't forward the request."""
+
+
+_ERROR_PAGES = {
+    Fault.BAD_GATEWAY: (502, b"<h1>Bad Gateway</h1>"),
+    Fault.NOT_FOUND: (404, b"<h1>Not Found</h1>"),
+    Fault.REDIRECT: (302, b"<h1>Found</h1>"),
+    Fault.OTHER_JSON: (200, b"[]\n"),
+}
 
 
 class Proxy(ThreadingHTTPServer):
@@ -64,13 +80,16 @@ class _Handler(BaseHTTPRequestHandler):
             proxy.dropped = lambda: self._forward(body)[1]
             action()
             return
+        if fault is Fault.FORBID_REQUEST:
+            self._respond(403, b"<h1>Forbidden</h1>")
+            return
         status, response = self._forward(body)
         action()
         if fault is Fault.TRUNCATE_RESPONSE and status == 200:
             # As valid HTTP that ends at a line break, which is the hardest case to detect.
             self._respond(status, response[: response.rfind(b"\n", 0, len(response) * 2 // 3) + 1])
-        elif fault is Fault.BAD_GATEWAY:
-            self._respond(502, b"<h1>Bad Gateway</h1>")
+        elif fault in _ERROR_PAGES:
+            self._respond(*_ERROR_PAGES[fault])
         elif fault is Fault.REPEAT_REQUEST:
             self._respond(*self._forward(body))
 

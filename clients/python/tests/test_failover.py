@@ -38,7 +38,9 @@ WRITES: dict[str, tuple[str, Callable[[graft.Connection], object]]] = {
 
 
 @pytest.mark.parametrize("write", WRITES)
-@pytest.mark.parametrize("fault", [fault for fault in Fault if fault is not Fault.REPEAT_REQUEST])
+@pytest.mark.parametrize(
+    "fault", [fault for fault in Fault if fault not in (Fault.REPEAT_REQUEST, Fault.FORBID_REQUEST)]
+)
 def test_a_write_is_applied_once_and_returns_its_result(
     db: graft.Connection, proxied: graft.Connection, proxy: Proxy, write: str, fault: Fault
 ) -> None:
@@ -89,6 +91,16 @@ def test_a_failed_write_reports_its_error_after_a_lost_response(proxied: graft.C
 
     with pytest.raises(sqlite3.IntegrityError):
         proxied.execute("INSERT INTO t VALUES (1, 1), (1, 1)")
+
+
+def test_a_write_that_a_proxy_forbids_fails_with_the_proxys_error(proxied: graft.Connection, proxy: Proxy) -> None:
+    proxied.isolation_level = None
+    proxy.inject("INSERT", Fault.FORBID_REQUEST)
+
+    with pytest.raises(sqlite3.OperationalError, match=r"^HTTP 403"):
+        proxied.execute(INSERT)
+
+    assert count(proxied) == 0
 
 
 def test_a_truncated_result_is_read_again(proxied: graft.Connection, proxy: Proxy) -> None:

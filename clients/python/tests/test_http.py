@@ -34,7 +34,15 @@ def test_a_response_is_read_to_its_end(data: bytes, will_close: bool) -> None:
 
 def test_a_truncated_or_invalid_response_is_a_network_error() -> None:
     truncated = [data[:length] for data in (LENGTH, CHUNKED) for length in range(len(data))]
+    chunks = [CHUNKED.replace(b"5;", size) for size in (b"x;", b"4;")]
 
-    for data in [*truncated, b"SSH-2.0\r\n", LENGTH.replace(b" 8", b" -8"), CHUNKED.replace(b"5;", b"x;")]:
+    for data in [*truncated, *chunks, b"SSH-2.0\r\n", LENGTH.replace(b" 8", b" -8")]:
         with pytest.raises(NetworkError):
             read(data, 7)
+
+
+@pytest.mark.parametrize("status", [204, 304])
+def test_a_response_without_content_ends_at_its_headers(status: int) -> None:
+    packets = [b"HTTP/1.1 %d\r\nContent-Length: 8\r\n\r\n" % status]
+
+    assert list(Reply(packets.pop).blocks()) == []
