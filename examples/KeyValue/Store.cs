@@ -22,7 +22,7 @@ internal sealed record Entry(string Value, ulong Version);
 /// <summary>The replicated state: keys, values and versions.</summary>
 internal sealed class Store : IStateMachine<Change, Outcome>
 {
-    private Dictionary<string, Entry> _entries = [];
+    private Dictionary<string, Entry> _entries = [with(StringComparer.Ordinal)];
 
     public Outcome Apply(Change command, AppliedAt at)
     {

@@ -14,7 +14,7 @@ internal sealed record Heard(int Count, string[] Longest);
 internal sealed class Words : IStateMachine<Say, int>, IRemoteQueries<AskLongest, Heard>
 {
     private int _count;
-    private HashSet<string> _words = [];
+    private HashSet<string> _words = [with(StringComparer.Ordinal)];
 
     public int Apply(Say command, AppliedAt at)
     {
@@ -35,6 +35,6 @@ internal sealed class Words : IStateMachine<Say, int>, IRemoteQueries<AskLongest
     public void Load(Stream snapshot)
     {
         Heard heard = JsonSerializer.Deserialize<Heard>(snapshot)!;
-        (_count, _words) = (heard.Count, [.. heard.Longest]);
+        (_count, _words) = (heard.Count, [with(StringComparer.Ordinal), .. heard.Longest]);
     }
 }

@@ -50,7 +50,7 @@ internal static class GraftProgram
         {
             await (
                 Invocation.WantsJson(parsed, globals, terminal)
-                    ? terminal.Error.WriteAsync(FailureText.ForScripts(failure))
+                    ? terminal.PrintErrorAsync(FailureText.ForScripts(failure))
                     : globals.Fit(parsed, terminal).ReportFailureAsync(failure)
             );
             return (int)failure.Code;

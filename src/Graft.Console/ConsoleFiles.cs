@@ -39,7 +39,8 @@ public sealed class ConsoleFiles
         }
     }
 
-    private ConsoleFiles(string directory) => (_directory, Version, _files) = (Path.GetFullPath(directory), "", []);
+    private ConsoleFiles(string directory) =>
+        (_directory, Version, _files) = (Path.GetFullPath(directory), "", [with(StringComparer.Ordinal)]);
 
     /// <summary>The files embedded in this assembly.</summary>
     /// <remarks>

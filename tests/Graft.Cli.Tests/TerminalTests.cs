@@ -9,9 +9,10 @@ public sealed class TerminalTests
     {
         using var pipe = new SlowPipe();
         using TextWriter writer = Terminal.OpenWriter(pipe);
+        Terminal terminal = new TestTerminal().Terminal with { Out = writer };
 
-        Task ready = writer.WriteAsync("ready\n");
-        Task warning = writer.WriteAsync("wrong cluster?\n");
+        Task ready = terminal.PrintAsync("ready\n");
+        Task warning = terminal.PrintAsync("wrong cluster?\n");
         pipe.Drain();
         await Task.WhenAll(ready, warning);
 

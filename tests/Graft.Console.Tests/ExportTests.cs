@@ -40,7 +40,8 @@ public sealed class ExportTests(Browser browser)
         async Task<int> CountExportedRowsAsync()
         {
             IDownload file = await visit.Page.RunAndWaitForDownloadAsync(ExportAsync);
-            return File.ReadLines(await file.PathAsync()).Count() - 1;
+            return (await File.ReadAllLinesAsync(await file.PathAsync(), TestContext.Current.CancellationToken)).Length
+                - 1;
         }
     }
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net.Http.Json;
 using Graft.Testing;
 using Graft.TestServer;
 using Microsoft.Playwright;

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Graft.Consensus;
 using Graft.Network;
 
@@ -416,7 +415,7 @@ public sealed class CallerPromisesTests
     [Fact]
     public async Task A_typed_state_machine_returns_an_error_for_malformed_commands()
     {
-        var numbers = (JsonTypeInfo<int>)JsonSerializerOptions.Default.GetTypeInfo(typeof(int));
+        var numbers = JsonSerializerOptions.Default.GetTypeInfo<int>();
         var machine = new TypedStateMachine<int, int>(new Adder(), numbers, numbers);
         var batch = new CommandBatch();
         foreach (string command in (string[])["1", "no number", "null", "{", "2"])

@@ -126,7 +126,7 @@ public sealed class ChangedCommandTests
     private static TypedStateMachine<T, long> Machine<T>(Dictionary<Type, long> totals)
         where T : ICounted => new(new Total<T>(totals), Json<T>(), Json<long>());
 
-    private static JsonTypeInfo<T> Json<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+    private static JsonTypeInfo<T> Json<T>() => JsonSerializerOptions.Web.GetTypeInfo<T>();
 
     internal interface ICounted
     {

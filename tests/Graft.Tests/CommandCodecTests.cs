@@ -144,7 +144,7 @@ public sealed class CommandCodecTests
     private static string Refuse(byte[] visit) =>
         Assert.Throws<RejectedException>(() => Codec<Visit>().Admit(visit)).Message;
 
-    private static CommandCodec<T> Codec<T>() => new((JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T)));
+    private static CommandCodec<T> Codec<T>() => new(JsonSerializerOptions.Web.GetTypeInfo<T>());
 
     private static byte[] Write<T>(T command) => Codec<T>().Write(command);
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Graft.Consensus;
 using Graft.Simulation.Disks;
 using Graft.Storage;
@@ -15,7 +14,7 @@ public sealed class DeletionClassifierTests
         MemoryCluster.Play(static async cluster =>
         {
             var disk = new SimulatedDisk(new SeededRandom(1)) { QuotaBytes = Capacity };
-            var json = (JsonTypeInfo<string>)JsonSerializerOptions.Default.GetTypeInfo(typeof(string));
+            var json = JsonSerializerOptions.Default.GetTypeInfo<string>();
             cluster.Around = (_, _) => new TypedStateMachine<string, string>(new Texts(), json, json);
             cluster.Configure = static (_, options) =>
                 (options.SegmentBytes, options.CommandBytesMax) = (128 << 10, 30_000);

@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using System.Text.Json.Serialization.Metadata;
 
 namespace Graft.Tests;
 
@@ -21,7 +20,7 @@ public sealed class JsonIntegerTests
             options.Converters.Add(new Inverting());
         }
 
-        Assert.Equal(isPlain, JsonInteger.IsPlain(options.GetTypeInfo(typeof(long))));
+        Assert.Equal(isPlain, JsonInteger.IsPlain(options.GetTypeInfo<long>()));
         Check(options, long.MinValue, -1, 0, long.MaxValue);
         Check(options, int.MinValue, -1, 0, int.MaxValue);
         Check<long?>(options, null, 1);
@@ -37,7 +36,7 @@ public sealed class JsonIntegerTests
         );
 
     private static JsonCodec<string, T> Codec<T>(JsonSerializerOptions options) =>
-        new((JsonTypeInfo<string>)options.GetTypeInfo(typeof(string)), (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T)));
+        new(options.GetTypeInfo<string>(), options.GetTypeInfo<T>());
 
     private static void Check<T>(JsonSerializerOptions options, params T[] values)
     {

@@ -298,7 +298,7 @@ public sealed class MemberContractTests
         }
     }
 
-    private static JsonTypeInfo<T> Json<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+    private static JsonTypeInfo<T> Json<T>() => JsonSerializerOptions.Web.GetTypeInfo<T>();
 
     private void Play(Func<MemoryCluster, Task> story) =>
         MemoryCluster.Play(async world =>

@@ -212,7 +212,7 @@ public sealed class RaftNodeTests
     private static RaftNode<Counter, Add, long> Of(GraftNode node) =>
         new(Json<Add>(), Json<long>(), new HostedNode { Node = node });
 
-    private static JsonTypeInfo<T> Json<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+    private static JsonTypeInfo<T> Json<T>() => JsonSerializerOptions.Web.GetTypeInfo<T>();
 
     internal sealed record Add(long Amount, string By);
 

@@ -8,8 +8,7 @@ namespace Graft.Tests;
 /// <summary>Tests typed state machines with an <see cref="IGraftSerializer{T}"/>.</summary>
 public sealed class SerializerTests
 {
-    private static readonly JsonTypeInfo<long> Json =
-        (JsonTypeInfo<long>)JsonSerializerOptions.Web.GetTypeInfo(typeof(long));
+    private static readonly JsonTypeInfo<long> Json = JsonSerializerOptions.Web.GetTypeInfo<long>();
 
     [Fact]
     public void Typed_and_raw_commands_are_applied_through_any_node_and_invalid_bytes_are_rejected() =>

@@ -131,7 +131,7 @@ public sealed class TypedNodeTests
     private static TypedStateMachine<TOrder, long> Machine<TOrder>(Bank bank)
         where TOrder : IOrder => new(new BankOf<TOrder>(bank), Json<TOrder>(), Json<long>());
 
-    private static JsonTypeInfo<T> Json<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+    private static JsonTypeInfo<T> Json<T>() => JsonSerializerOptions.Web.GetTypeInfo<T>();
 
     private static async Task ProposeAsync<TOrder>(GraftNode node, TOrder order) =>
         await node.Group()

@@ -203,7 +203,7 @@ public sealed partial class UnsetPropertyTests
     }
 
     private static CommandCodec<T> Codec<T>(JsonSerializerOptions? options = null) =>
-        new((JsonTypeInfo<T>)(options ?? JsonSerializerOptions.Web).GetTypeInfo(typeof(T)));
+        new((options ?? JsonSerializerOptions.Web).GetTypeInfo<T>());
 
     internal sealed record Empty;
 

@@ -22,18 +22,21 @@ internal static class StoppableRun
         using PosixSignalRegistration hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Stop);
         try
         {
-            await Console.Out.WriteLineAsync(await measure(stop.Token));
+            await Console.Out.WriteLineAsync(await measure(stop.Token), CancellationToken.None);
             return BenchCommand.Success;
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            await Console.Error.WriteLineAsync("Interrupted. The child processes were stopped and their data removed.");
+            await Console.Error.WriteLineAsync(
+                "Interrupted. The child processes were stopped and their data removed.",
+                CancellationToken.None
+            );
             return BenchCommand.Failure;
         }
         catch (Exception exception)
             when (exception is BenchmarkFailedException or IOException or HttpRequestException or SocketException)
         {
-            await Console.Error.WriteLineAsync(exception.Message);
+            await Console.Error.WriteLineAsync(exception.Message, CancellationToken.None);
             return BenchCommand.Failure;
         }
 

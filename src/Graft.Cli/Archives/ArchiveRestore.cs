@@ -72,7 +72,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
             target: null,
             cancellation
         );
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind("RestoredMoment", json =>
                 {
                     json.WriteString("file", path);

@@ -68,7 +68,7 @@ internal static class AccountEdit
 
     internal static async Task<int> ReportAsync(Invocation run, bool isDryRun, string description)
     {
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind("AccountsChanged", json =>
                 {
                     json.WriteString("change", description);

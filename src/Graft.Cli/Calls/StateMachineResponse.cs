@@ -46,7 +46,7 @@ internal static class StateMachineResponse
 
         if (run.IsJson)
         {
-            await run.Terminal.Out.WriteAsync(JsonText.OfKind("ProgramAnswer", json =>
+            await run.Terminal.PrintAsync(JsonText.OfKind("ProgramAnswer", json =>
                 {
                     json.WriteString("output", answer.Text);
                     json.WriteNumber("index", index);
@@ -55,7 +55,7 @@ internal static class StateMachineResponse
         else
         {
             // Print the output unmodified, because the program defines the format.
-            await run.Terminal.Out.WriteAsync(answer.Text);
+            await run.Terminal.PrintAsync(answer.Text);
         }
 
         return 0;

@@ -196,7 +196,7 @@ internal sealed class DatabaseDirectory : IDisposable
             );
         }
 
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson ? ToJson(encrypted)
             : run.IsQuiet ? ""
             : encrypted is null

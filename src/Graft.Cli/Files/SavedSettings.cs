@@ -14,7 +14,7 @@ internal sealed record SavedSettings(ClusterMetadata Values, ImmutableHashSet<st
     // An option of the nodes, which a restore only compares.
     private const string ForeignKeys = "foreign-keys";
 
-    internal static SavedSettings None { get; } = new(new(AccountList.Empty), []);
+    internal static SavedSettings None { get; } = new(new(AccountList.Empty), [with(StringComparer.Ordinal)]);
 
     /// <summary>Formats the settings in a node's report.</summary>
     internal static string[] Format(NodeVitals vitals, bool? enforcesKeys) =>

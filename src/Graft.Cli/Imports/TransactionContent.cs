@@ -1,5 +1,3 @@
-using Graft.Sqlite;
-
 namespace Graft.Cli;
 
 /// <summary>Decides from the text of a transaction's statements whether an import may split it into batches.</summary>

@@ -92,6 +92,16 @@ internal sealed record Terminal
     /// </summary>
     internal static bool IsClosedOutput(Exception thrown) => thrown is IOException { HResult: BrokenPipe };
 
+    /// <summary>Writes to <see cref="Out"/>.</summary>
+    /// <remarks>This can't be canceled, because an interrupted command must still report what it has done.</remarks>
+    internal Task PrintAsync(string text) => Out.WriteAsync(text);
+
+    /// <summary>Writes to <see cref="Data"/>.</summary>
+    internal Task PrintDataAsync(string text) => Data.WriteAsync(text);
+
+    /// <summary>Writes to <see cref="Error"/>.</summary>
+    internal Task PrintErrorAsync(string text) => Error.WriteAsync(text);
+
     /// <summary>Prints a result that graft formatted, with status words in color if colors are enabled.</summary>
     /// <param name="text">The result, which may contain untrusted names and messages.</param>
     /// <param name="control">A terminal control sequence to write first.</param>

@@ -22,7 +22,7 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
     )
     {
         TreeBackup backup = await FetchAsync(run, connection, path, isStale, onCorrupt: null, cancellationToken);
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind("ApplicationBackup", json =>
                 {
                     json.WriteString("directory", path);

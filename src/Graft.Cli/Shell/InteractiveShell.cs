@@ -32,7 +32,7 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
             _history.Add(entry);
         }
 
-        await run.Terminal.Out.WriteAsync(ShellKeyReader.EnableBracketedPaste);
+        await run.Terminal.PrintAsync(ShellKeyReader.EnableBracketedPaste);
         try
         {
             run.Inform($"graft {GraftVersion.Text} shell, {run.Seeds}   .help  Ctrl+D quits");
@@ -59,7 +59,7 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
         }
         finally
         {
-            await run.Terminal.Out.WriteAsync(ShellKeyReader.DisableBracketedPaste);
+            await run.Terminal.PrintAsync(ShellKeyReader.DisableBracketedPaste);
             Console.TreatControlCAsInput = wasCaught;
         }
     }

@@ -71,7 +71,7 @@ internal static class ArchiveFind
 
             IReadOnlyList<MatchedWrite> found = result.Writes;
             int exitCode = result.IsComplete ? 0 : (int)FailureCode.Findings;
-            await run.Terminal.Data.WriteAsync(
+            await run.Terminal.PrintDataAsync(
                 run.IsJson ? Json(result)
                 : found.Count == 0 ? ""
                 : Table(run, found, searched)

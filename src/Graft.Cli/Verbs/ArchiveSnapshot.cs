@@ -56,7 +56,7 @@ internal static class ArchiveSnapshot
                 string place = stored.RootElement.GetProperty("place").GetString()!;
                 ulong index = stored.RootElement.GetProperty("index").GetUInt64();
                 long bytes = stored.RootElement.GetProperty("bytes").GetInt64();
-                await run.Terminal.Out.WriteAsync(
+                await run.Terminal.PrintAsync(
                     run.IsJson ? JsonText.OfKind("ArchiveSnapshot", json =>
                         {
                             json.WriteString("place", place);

@@ -150,7 +150,7 @@ internal static partial class ArchiveUndo
                 string text = Describe(write, plan);
                 if (run.Typed.GetValue(dryRun) || !plan.HasChanges)
                 {
-                    await run.Terminal.Data.WriteAsync(
+                    await run.Terminal.PrintDataAsync(
                         run.IsJson
                             ? Json("UndoPlan", write, plan, null)
                             : $"{text}{(plan.HasChanges ? "" : "no rows to restore; ")}nothing was changed\n"
@@ -240,7 +240,7 @@ internal static partial class ArchiveUndo
                 }
 
                 string differences = Lines(outcome.Select(static row => $"{row.Table}: {row.Outcome}"));
-                await run.Terminal.Data.WriteAsync(
+                await run.Terminal.PrintDataAsync(
                     run.IsJson
                         ? Json("Undone", write, plan, index)
                         : $"{differences}{Words.Count(plan.RestoredRows, "row")} restored at index "

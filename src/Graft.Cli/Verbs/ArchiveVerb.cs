@@ -45,7 +45,7 @@ internal static class ArchiveVerb
             List<Part> parts = await ArchiveFailure.CatchAsync(archive, () =>
                 ReadAsync(archive, run.Selection, run.Terminal.Time, cancellation)
             );
-            await run.Terminal.Out.WriteAsync(run.IsJson ? Json(archive, parts) : Describe(run, archive, parts));
+            await run.Terminal.PrintAsync(run.IsJson ? Json(archive, parts) : Describe(run, archive, parts));
             return parts.Exists(static part => part.HasGap) ? (int)FailureCode.Findings : 0;
         });
     }

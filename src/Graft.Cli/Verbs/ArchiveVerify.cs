@@ -183,7 +183,7 @@ internal static class ArchiveVerify
                 run.Warn($"warning: the table {PlainText.Of(table)} can't be checked: {PlainText.Of(error)}");
             }
 
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 run.IsJson ? trial.Json(name)
                 : run.IsQuiet ? ""
                 : $"{(name is null ? "" : $"{name}: ")}{trial.Describe()}"

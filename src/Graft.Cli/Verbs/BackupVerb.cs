@@ -112,7 +112,7 @@ internal static class BackupVerb
             );
             if (run.IsJson)
             {
-                await run.Terminal.Out.WriteAsync(JsonText.OfKind("Backup", json =>
+                await run.Terminal.PrintAsync(JsonText.OfKind("Backup", json =>
                     {
                         json.WriteString("file", backup.Database.Path);
                         json.WriteNumber("bytes", backup.Database.Bytes);
@@ -130,7 +130,7 @@ internal static class BackupVerb
             }
             else
             {
-                await run.Terminal.Out.WriteAsync(Describe(run, backup, run.Terminal.Time.GetElapsedTime(began)));
+                await run.Terminal.PrintAsync(Describe(run, backup, run.Terminal.Time.GetElapsedTime(began)));
             }
 
             if (backup.IsPartial)

@@ -120,7 +120,7 @@ internal static class BenchVerb
             : "run the statements in the file, and keep their changes";
         if (run.IsJson)
         {
-            await run.Terminal.Out.WriteAsync(JsonText.OfKind("BenchPlan", json =>
+            await run.Terminal.PrintAsync(JsonText.OfKind("BenchPlan", json =>
                 {
                     json.WriteString("load", Describe(load));
                     json.WriteString("changes", changes);
@@ -128,7 +128,7 @@ internal static class BenchVerb
         }
         else
         {
-            await run.Terminal.Out.WriteAsync($"{Describe(load)}\nwould {changes}\nnothing was changed\n");
+            await run.Terminal.PrintAsync($"{Describe(load)}\nwould {changes}\nnothing was changed\n");
         }
 
         return 0;
@@ -187,7 +187,7 @@ internal static class BenchVerb
 
         long acknowledged = tally.Written + (load.Kind == "mixed" ? BenchLoad.RowsToRead : 0);
         bool isMissing = found < acknowledged;
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson
                 ? Json(load, tally, elapsed, found, isMissing)
                 : Report(tally, elapsed)

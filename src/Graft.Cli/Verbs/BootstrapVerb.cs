@@ -101,7 +101,7 @@ internal static class BootstrapVerb
     }
 
     private static Task ReportAsync(Invocation run, ClusterId cluster, bool wasRequested) =>
-        run.Terminal.Out.WriteAsync(
+        run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind("ClusterReady", json =>
                 {
                     json.WriteString("cluster", cluster.ToString());

@@ -22,7 +22,7 @@ internal static class CancelVerb
         return verbs.With(verb, async (run, cancellation) =>
         {
             JsonElement entry = await ActivityCalls.CancelAsync(run, run.Typed.GetValue(id)!, cancellation);
-            await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("Canceled", json =>
+            await run.Terminal.PrintAsync(run.IsJson ? JsonText.OfKind("Canceled", json =>
                     {
                         json.WriteStartObject("activity");
                         ActivityText.WriteFields(json, entry);

@@ -126,7 +126,7 @@ internal static class ChangesVerb
             end.HasResponse = true;
             if (page.Count > 0)
             {
-                await run.Terminal.Data.WriteAsync(
+                await run.Terminal.PrintDataAsync(
                     string.Concat(
                         page.Select(change => run.IsJson ? RowChangeText.Json(change) : RowChangeText.Line(change))
                     )
@@ -142,7 +142,7 @@ internal static class ChangesVerb
             )
             {
                 // A script that follows a quiet table needs a position that the retention hasn't overtaken.
-                await run.Terminal.Data.WriteAsync(RowChangeText.HeartbeatJson(position.Value));
+                await run.Terminal.PrintDataAsync(RowChangeText.HeartbeatJson(position.Value));
                 (printed, printedAt) = (position, time.GetTimestamp());
             }
         }

@@ -44,7 +44,7 @@ internal static class ClusterReplication
             + string.Concat(costs.Select(static cost => $"  {cost}\n"));
         if (isDryRun)
         {
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 run.IsJson ? PlanJson(plan, value)
                 : before == value ? Result(value, before)
                 : $"{planText}nothing was changed\n"
@@ -58,7 +58,7 @@ internal static class ClusterReplication
             before = await SwitchAsync(run, http, cancellation);
         }
 
-        await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("ReplicationChanged", json =>
+        await run.Terminal.PrintAsync(run.IsJson ? JsonText.OfKind("ReplicationChanged", json =>
                 {
                     json.WriteString("replication", value);
                     json.WriteString("before", before);

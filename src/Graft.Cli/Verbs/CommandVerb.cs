@@ -230,13 +230,13 @@ internal static class CommandVerb
         {
             Failure error = describe(response, failure);
             bool isPartial = error.Outcome == Outcome.Partial;
-            await run.Terminal.Data.WriteAsync(isPartial && !run.IsJson ? AnswerText.Rows(response, run.Shape) : "");
+            await run.Terminal.PrintDataAsync(isPartial && !run.IsJson ? AnswerText.Rows(response, run.Shape) : "");
             throw new FailureException(error);
         }
 
         if (run.IsJson)
         {
-            await run.Terminal.Data.WriteAsync(AnswerText.Json("CommandResult", response, json =>
+            await run.Terminal.PrintDataAsync(AnswerText.Json("CommandResult", response, json =>
                 {
                     json.WriteNumber("index", index);
                     json.WriteNumber("ms", Math.Round(elapsed.TotalMilliseconds, 1));
@@ -248,7 +248,7 @@ internal static class CommandVerb
         string summary = Summarize(response, index, elapsed);
         if (rows.Length > 0)
         {
-            await run.Terminal.Data.WriteAsync(rows);
+            await run.Terminal.PrintDataAsync(rows);
             run.Inform(summary);
         }
         else if (!run.IsQuiet)

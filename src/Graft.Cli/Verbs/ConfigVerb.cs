@@ -49,7 +49,7 @@ internal static class ConfigVerb
                 ];
                 if (run.IsJson)
                 {
-                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("Config", json =>
+                    await run.Terminal.PrintAsync(JsonText.OfKind("Config", json =>
                         {
                             json.WriteStartObject("settings");
                             foreach ((Setting setting, FoundSetting found) in all)
@@ -62,7 +62,7 @@ internal static class ConfigVerb
                 }
                 else
                 {
-                    await run.Terminal.Out.WriteAsync(
+                    await run.Terminal.PrintAsync(
                         string.Concat(
                             all.Select(static row =>
                                 $"{row.Setting.Key}: {ContextEditor.Quote(ValueOf(row.Setting, row.Found.Value))}\n"
@@ -113,7 +113,7 @@ internal static class ConfigVerb
                                 Hints = ["graft config explain"],
                             }
                         );
-                    await run.Terminal.Out.WriteAsync(
+                    await run.Terminal.PrintAsync(
                         DescribeSetting(
                             run,
                             selected,
@@ -128,7 +128,7 @@ internal static class ConfigVerb
                 IEnumerable<string[]> rows = all.Select(static row =>
                     new[] { row.Setting.Key, Display(row.Setting, row.Found), row.Found?.Source ?? "default" }
                 );
-                await run.Terminal.Out.WriteAsync(
+                await run.Terminal.PrintAsync(
                     !run.IsJson
                         ? run.Shape.Of(["key", "value", "source"], rows)
                         : JsonText.OfKind("ConfigExplained", json =>
@@ -164,7 +164,7 @@ internal static class ConfigVerb
                 ];
                 if (run.IsJson)
                 {
-                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("ConfigPaths", json =>
+                    await run.Terminal.PrintAsync(JsonText.OfKind("ConfigPaths", json =>
                         {
                             json.WriteStartArray("files");
                             foreach ((string path, string use) in all)
@@ -181,7 +181,7 @@ internal static class ConfigVerb
                 }
                 else
                 {
-                    await run.Terminal.Out.WriteAsync(
+                    await run.Terminal.PrintAsync(
                         run.Shape.Of(
                             ["for", "file", "state"],
                             all.Select(static row =>
@@ -221,7 +221,7 @@ internal static class ConfigVerb
                     .ToDictionary(static same => same.Key, static same => same.First().Value, StringComparer.Ordinal);
                 if (run.Typed.GetValue(name) is not { } chosen)
                 {
-                    await run.Terminal.Out.WriteAsync(List(run, all));
+                    await run.Terminal.PrintAsync(List(run, all));
                     return 0;
                 }
 
@@ -280,7 +280,7 @@ internal static class ConfigVerb
                         static pair => ValueOf(SettingCatalog.Find(pair.Key)!, pair.Value.Value),
                         StringComparer.Ordinal
                     )
-                    ?? [];
+                    ?? [with(StringComparer.Ordinal)];
                 (Setting Setting, string Value)[] typed =
                 [
                     .. SettingCatalog
@@ -350,7 +350,7 @@ internal static class ConfigVerb
             await NewFile.ReplaceAsync(path, changed, followsLink: true);
         }
 
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind("ConfigChanged", json =>
                 {
                     json.WriteString("path", path);

@@ -143,7 +143,7 @@ internal static class ConfigurationVerb
         MembersView view = await connection.ListMembersAsync(cancellation);
         MembersView leaderOnly = view with { Members = view.Members.RemoveAll(member => member.Node != view.Leader) };
         NodeVitals? leader = (await HealthReports.QueryAsync(run, leaderOnly, cancellation)).Find(view.Leader);
-        await run.Terminal.Out.WriteAsync(Render(view, isIndented: !run.IsJson, leader));
+        await run.Terminal.PrintAsync(Render(view, isIndented: !run.IsJson, leader));
         return 0;
     }
 

@@ -37,7 +37,7 @@ internal static class ConfirmationPrompt
     {
         if (run.Terminal.IsInputTerminal && !run.IsJson)
         {
-            await run.Terminal.Error.WriteAsync(question);
+            await run.Terminal.PrintErrorAsync(question);
             if (isConfirmed(await run.Terminal.In.ReadLineAsync(cancellation)))
             {
                 return;

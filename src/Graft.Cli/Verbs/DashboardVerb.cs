@@ -48,7 +48,7 @@ internal static class DashboardVerb
                 string address = $"{root}{Page}{query}{(link is null ? "" : $"#/login?t={link}")}";
                 if (run.IsJson)
                 {
-                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("Dashboard", json =>
+                    await run.Terminal.PrintAsync(JsonText.OfKind("Dashboard", json =>
                         {
                             json.WriteString("url", address);
                             json.WriteBoolean("served", isServed);
@@ -56,7 +56,7 @@ internal static class DashboardVerb
                 }
                 else
                 {
-                    await run.Terminal.Out.WriteAsync($"{address}\n");
+                    await run.Terminal.PrintAsync($"{address}\n");
                 }
 
                 if (!isServed)

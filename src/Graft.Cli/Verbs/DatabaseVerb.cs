@@ -143,11 +143,11 @@ internal static class DatabaseVerb
         IReadOnlyList<DatabaseInfo> all = await DatabaseCalls.ListAsync(run, cancellation);
         if (run.IsJson)
         {
-            await run.Terminal.Out.WriteAsync(JsonText.OfKind("DatabaseList", json => Write(json, all)));
+            await run.Terminal.PrintAsync(JsonText.OfKind("DatabaseList", json => Write(json, all)));
             return 0;
         }
 
-        await run.Terminal.Out.WriteAsync(run.Shape.Of(["name", "state", "size", "limit", "id"], all.Select(Row)));
+        await run.Terminal.PrintAsync(run.Shape.Of(["name", "state", "size", "limit", "id"], all.Select(Row)));
         long limits = long.CreateSaturating(all.Sum(static each => (double)each.MaxBytes));
         string sum = limits % (1 << 20) == 0 ? ByteSizes.Format(limits) : Words.Bytes(limits);
         run.Inform(
@@ -196,7 +196,7 @@ internal static class DatabaseVerb
 
     private static async Task<int> ReportAsync(Invocation run, string kind, string action, DatabaseInfo database)
     {
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson
                 ? JsonText.OfKind(kind, json => WriteIdentity(json, database))
                 : $"{action} database {LabelOf(database)}\n"

@@ -96,7 +96,7 @@ internal static class DecryptVerb
             );
         }
 
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind("Decrypted", json =>
                 {
                     json.WriteString("source", source);

@@ -77,7 +77,7 @@ internal static class DemoVerb
             );
             if (!run.IsJson)
             {
-                await run.Terminal.Out.WriteAsync(
+                await run.Terminal.PrintAsync(
                     keeps
                         ? $"Stopped. The data is in {directory}. To resume, run: graft demo --data {directory}\n"
                         : "Stopped. Data deleted. To keep the data next time, run: graft demo --keep\n"

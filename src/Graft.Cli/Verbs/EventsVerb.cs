@@ -93,7 +93,7 @@ internal static class EventsVerb
             else if (line.StartsWith("data: ", StringComparison.Ordinal))
             {
                 using JsonDocument data = JsonDocument.Parse(line["data: ".Length..]);
-                await run.Terminal.Data.WriteAsync(
+                await run.Terminal.PrintDataAsync(
                     !run.IsJson
                         ? Line(run.Terminal.Time.GetUtcNow(), name, data.RootElement)
                         : JsonText.OfKind("Event", json =>

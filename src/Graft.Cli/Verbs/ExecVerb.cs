@@ -93,7 +93,7 @@ internal static class ExecVerb
                 var failure = new Failure(FailureCode.Error, "the command failed to start") { Facts = [reply.Text] };
                 await (
                     run.IsJson
-                        ? run.Terminal.Error.WriteAsync(FailureText.ForScripts(failure))
+                        ? run.Terminal.PrintErrorAsync(FailureText.ForScripts(failure))
                         : run.Terminal.ReportFailureAsync(failure)
                 );
                 return reply.ExitCode;

@@ -87,7 +87,7 @@ internal static class ForceRemove
             string plan = Describe(recovery, directories) + archiveLines;
             if (run.Typed.GetValue(dryRun))
             {
-                await run.Terminal.Out.WriteAsync(
+                await run.Terminal.PrintAsync(
                     run.IsJson
                         ? JsonText.OfKind("RecoveryPlan", json => WriteJson(json, recovery, directories, archive))
                         : $"{plan}nothing was changed; to apply this plan, run:\n  "
@@ -105,7 +105,7 @@ internal static class ForceRemove
             }
 
             RecoveryPlan.Copy voter = recovery.Groups[0].Source;
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 run.IsJson
                     ? JsonText.OfKind("Recovered", json => WriteJson(json, recovery, directories, archive))
                     : $"recovered: {recovery.LabelOf(voter.State.Node)} is the only voter, and will become the "

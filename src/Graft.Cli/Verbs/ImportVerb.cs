@@ -326,14 +326,14 @@ internal static class ImportVerb
 
         if (!run.IsJson && keys.Problems.Any())
         {
-            await run.Terminal.Error.WriteAsync(
+            await run.Terminal.PrintErrorAsync(
                 "warning: the file ran with foreign keys off; "
                     + $"run graft doctor{run.Selection.Suffix}{run.Seeds.CommandSuffix} for advice\n"
                     + string.Concat(keys.Problems.Select(static problem => $"  {problem}\n"))
             );
         }
 
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind("Imported", json =>
                 {
                     json.WriteString("file", source.Path);
@@ -609,7 +609,7 @@ internal static class ImportVerb
         string text,
         string[]? notes = null
     ) =>
-        run.Terminal.Out.WriteAsync(
+        run.Terminal.PrintAsync(
             !run.IsJson
                 ? run.IsQuiet
                     ? ""

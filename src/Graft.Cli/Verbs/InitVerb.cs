@@ -120,7 +120,7 @@ internal static class InitVerb
             notes.ForEach(run.Inform);
             if (run.Typed.GetValue(dryRun))
             {
-                await run.Terminal.Out.WriteAsync(run.IsJson ? ToJson(path, files, isDryRun: true) : text);
+                await run.Terminal.PrintAsync(run.IsJson ? ToJson(path, files, isDryRun: true) : text);
                 run.Inform(
                     "nothing was written; would write "
                         + $"{path}{string.Concat(files.Select(static file => $", {file.Name}"))}"
@@ -154,7 +154,7 @@ internal static class InitVerb
                 await NewFile.ReplaceAsync(path, text, followsLink: existing is not null, keepsOwner: exists);
             }
 
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 run.IsJson
                     ? ToJson(path, files, isDryRun: false)
                     : string.Concat(files.Select(file => $"wrote {Path.Join(targetDirectory, file.Name)}\n"))

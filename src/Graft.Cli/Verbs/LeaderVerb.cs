@@ -72,7 +72,7 @@ internal static class LeaderVerb
             MemberView? leader = view.Find(view.Leader);
             if (run.IsJson)
             {
-                await run.Terminal.Out.WriteAsync(JsonText.OfKind("Leader", json =>
+                await run.Terminal.PrintAsync(JsonText.OfKind("Leader", json =>
                     {
                         json.WriteString("id", view.Leader.ToString());
                         json.WriteString("name", leader?.Name ?? "");
@@ -82,7 +82,7 @@ internal static class LeaderVerb
             }
             else
             {
-                await run.Terminal.Out.WriteAsync(
+                await run.Terminal.PrintAsync(
                     $"{(leader is null ? view.Leader : NodeNames.Short(leader))}  {leader?.Address}  term "
                         + $"{view.Term.Value}\n"
                 );
@@ -168,7 +168,7 @@ internal static class LeaderVerb
     private static async Task<int> PrintPlanAsync(Invocation run, MembersView view, MemberView member, string? obstacle)
     {
         bool canLead = obstacle is null;
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind("LeaderPlan", json =>
                 {
                     json.WriteString("from", view.Leader.ToString());

@@ -49,7 +49,7 @@ internal static class LogSkip
                     : null;
             if (run.Typed.GetValue(dryRun))
             {
-                await run.Terminal.Out.WriteAsync(entry?.Whole(run.IsJson) ?? DescribeUnavailable(group, entryIndex));
+                await run.Terminal.PrintAsync(entry?.Whole(run.IsJson) ?? DescribeUnavailable(group, entryIndex));
                 run.Inform("this entry would be lost; nothing was changed");
                 return 0;
             }
@@ -63,7 +63,7 @@ internal static class LogSkip
             LogIndex at = await SkipAsync(run, group, entryIndex, cancellation);
             if (run.IsJson)
             {
-                await run.Terminal.Out.WriteAsync(JsonText.OfKind("EntrySkipped", json =>
+                await run.Terminal.PrintAsync(JsonText.OfKind("EntrySkipped", json =>
                     {
                         json.WriteNumber("entry", entryIndex.Value);
                         json.WriteNumber("index", at.Value);
@@ -72,7 +72,7 @@ internal static class LogSkip
             }
             else
             {
-                await run.Terminal.Out.WriteAsync(
+                await run.Terminal.PrintAsync(
                     $"all nodes will skip entry {Words.Number(entryIndex.Value)}{(isDefault ? "" : $" of {group}")}; "
                         + $"committed at index {Words.Number(at.Value)}\n"
                 );

@@ -113,7 +113,7 @@ internal static class LogVerb
                 );
             if (run.IsJson)
             {
-                await run.Terminal.Data.WriteAsync(JsonText.OfKind("Log", json =>
+                await run.Terminal.PrintDataAsync(JsonText.OfKind("Log", json =>
                     {
                         json.WriteString("cluster", identity.Cluster?.ToString());
                         json.WriteString("node", identity.Node?.ToString());
@@ -139,7 +139,7 @@ internal static class LogVerb
                     + $"{Words.Number(group.HardState.Commit.Value)}\n"
             );
             shown.Append(entries.Count == 0 ? "" : $"\n{LogRow.Table(run, entries)}");
-            await run.Terminal.Data.WriteAsync(shown.ToString());
+            await run.Terminal.PrintDataAsync(shown.ToString());
             if (entries.Count > 0)
             {
                 run.Inform(
@@ -189,7 +189,7 @@ internal static class LogVerb
                                 .Single()
                         )
                     );
-            await run.Terminal.Data.WriteAsync(entry.Whole(run.IsJson));
+            await run.Terminal.PrintDataAsync(entry.Whole(run.IsJson));
             return 0;
         });
     }
@@ -245,7 +245,7 @@ internal static class LogVerb
                             record.Body,
                             0
                         );
-                        await run.Terminal.Data.WriteAsync(LogRow.Of(entry).Line(run.IsJson));
+                        await run.Terminal.PrintDataAsync(LogRow.Of(entry).Line(run.IsJson));
                         next = record.Id.Index.Value + 1;
                     }
                 }

@@ -132,7 +132,7 @@ internal static class MemberChange
         string title = group == GraftNode.DefaultGroup ? scope : $"{scope} (figures for {group})";
         if (isDryRun)
         {
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 run.IsJson
                     ? JsonText.OfKind("MembersPlan", json => PlanText.WriteJson(json, title, shown))
                     : PlanText.ForPeople(title, shown)
@@ -162,7 +162,7 @@ internal static class MemberChange
         await WaitForPromotionsAsync(connection, plan, new NodeClock(run.Terminal.Time), cancellation);
         if (run.IsJson)
         {
-            await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>
+            await run.Terminal.PrintAsync(JsonText.OfKind("MembersChanged", json =>
                 {
                     json.WriteString("change", summary);
                     json.WriteNumber("index", index.Value);
@@ -174,7 +174,7 @@ internal static class MemberChange
         }
         else
         {
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 others.Planned.Count > 0
                     ? $"done: {scope}\n"
                     : $"done: {summary}; configuration committed at index {Words.Number(index.Value)}\n"

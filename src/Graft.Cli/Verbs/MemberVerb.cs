@@ -78,7 +78,7 @@ internal static class MemberVerb
             async (run, connection, cancellation) =>
             {
                 MembersView view = await connection.ListMembersAsync(cancellation);
-                await run.Terminal.Out.WriteAsync(
+                await run.Terminal.PrintAsync(
                     run.IsJson
                         ? JsonText.OfKind("MemberList", json => MembersText.WriteJson(json, view))
                         : MembersText.Table(view, run.Shape)

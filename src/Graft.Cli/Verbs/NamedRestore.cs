@@ -243,7 +243,7 @@ internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archiv
             + $"into cluster {connection.Client.Cluster}\n"
             + string.Concat(items.Select(LineFor))
             + $"{space.Describe()}nothing was changed\n";
-        await run.Terminal.Out.WriteAsync(run.IsJson ? document : text);
+        await run.Terminal.PrintAsync(run.IsJson ? document : text);
         return null;
 
         string LineFor(RestoreItem item) => $"  {ActionFor(item)} {item.Name}, {Words.Bytes(item.Bytes)}\n";

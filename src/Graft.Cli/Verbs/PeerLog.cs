@@ -43,7 +43,7 @@ internal static class PeerLog
             );
         if (run.IsJson)
         {
-            await run.Terminal.Out.WriteAsync(JsonText.OfKind("Log", json =>
+            await run.Terminal.PrintAsync(JsonText.OfKind("Log", json =>
                 {
                     json.WriteString("address", http.Node.ToString());
                     json.WriteNumber("knownCommitted", commit);
@@ -54,7 +54,7 @@ internal static class PeerLog
         }
         else
         {
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 $"{http.Node}, committed up to {Words.Number(commit)}\n"
                     + $"{(entries.Length == 0 ? "" : $"\n{LogRow.Table(run, entries)}")}"
             );
@@ -106,7 +106,7 @@ internal static class PeerLog
 
                 foreach (LogRow entry in entries)
                 {
-                    await run.Terminal.Out.WriteAsync(entry.Line(run.IsJson));
+                    await run.Terminal.PrintAsync(entry.Line(run.IsJson));
                 }
 
                 next = entries is [.., var last] ? last.Index + 1 : next ?? commit + 1;

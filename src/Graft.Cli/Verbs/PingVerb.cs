@@ -33,7 +33,7 @@ internal static class PingVerb
                 );
                 if (run.IsJson)
                 {
-                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("Ping", json =>
+                    await run.Terminal.PrintAsync(JsonText.OfKind("Ping", json =>
                         {
                             json.WriteStartArray("members");
                             for (int i = 0; i < members.Length; i++)
@@ -63,7 +63,7 @@ internal static class PingVerb
                 }
                 else
                 {
-                    await run.Terminal.Out.WriteAsync(
+                    await run.Terminal.PrintAsync(
                         run.Shape.Of(
                             ["name", "address", ">round trip", ">clock", "error"],
                             members.Zip(results, static (member, result) =>

@@ -112,7 +112,7 @@ internal static class QueryVerb
             read.Level == ReadConsistencyKind.Local ? "stale" : read.Level.ToString().ToLowerInvariant();
         if (run.Format == OutputFormat.Jsonl && response.FirstFailure is null)
         {
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 string.Concat(
                     response
                         .Results.OfType<SqlRows>()
@@ -124,7 +124,7 @@ internal static class QueryVerb
 
         if (run.IsJson && response.FirstFailure is null)
         {
-            await run.Terminal.Out.WriteAsync(AnswerText.Json("QueryResult", response, json =>
+            await run.Terminal.PrintAsync(AnswerText.Json("QueryResult", response, json =>
                 {
                     json.WriteNumber("index", read.Applied.Value);
                     json.WriteString("consistency", consistency);
@@ -134,7 +134,7 @@ internal static class QueryVerb
         }
 
         bool isPlan = isExplained && response.FirstFailure is null && !run.Shape.IsCsv;
-        await run.Terminal.Data.WriteAsync(
+        await run.Terminal.PrintDataAsync(
             isPlan
                 ? string.Concat(response.Results.OfType<SqlRows>().Select(ShellText.Plan))
                 : AnswerText.Rows(response, run.Shape)

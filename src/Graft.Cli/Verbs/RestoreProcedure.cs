@@ -29,7 +29,7 @@ internal static class RestoreProcedure
         string plan = target.DescribePlan(safety) + space.Describe() + scope.Report.Describe(isPlan: true);
         if (request.IsDryRun)
         {
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 run.IsJson ? target.ToJson(safety, space, index: null) : $"{plan}nothing was changed\n"
             );
             return;
@@ -56,7 +56,7 @@ internal static class RestoreProcedure
         }
 
         ulong index = await target.LoadAsync(connection, cancellation);
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson
                 ? target.ToJson(safety, space: null, index)
                 : target.DescribeResult(index)

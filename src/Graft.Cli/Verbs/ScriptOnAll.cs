@@ -85,7 +85,7 @@ internal sealed class ScriptOnAll
         string summary = ScriptRun.Summarize(results);
         if (run.IsJson)
         {
-            await run.Terminal.Data.WriteAsync(JsonText.OfKind("ScriptReport", json =>
+            await run.Terminal.PrintDataAsync(JsonText.OfKind("ScriptReport", json =>
                 {
                     foreach ((string name, JsonNode? value) in ScriptRun.ToJson(results))
                     {

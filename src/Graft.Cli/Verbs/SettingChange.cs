@@ -39,7 +39,7 @@ internal static class SettingChange
                 ? PostAsync(run, value, cancellation)
                 : ClusterSettingCalls.WriteAsync(connection, value.EncodeCommand(), cancellation)
         );
-        await run.Terminal.Out.WriteAsync(run.IsJson ? ToJson(run, value, before) : ToText(run, value, before));
+        await run.Terminal.PrintAsync(run.IsJson ? ToJson(run, value, before) : ToText(run, value, before));
         return 0;
     }
 

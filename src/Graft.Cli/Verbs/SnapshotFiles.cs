@@ -26,7 +26,7 @@ internal static class SnapshotFiles
                 run.Selection.ThrowIfNamed();
                 SnapshotVerdict[] all = Read(run.Typed.GetValue(directory)!, static _ => true);
                 bool hasNamed = all.Any(static verdict => GroupNames.IsAssigned(GroupOf(verdict.File)));
-                await run.Terminal.Out.WriteAsync(
+                await run.Terminal.PrintAsync(
                     run.IsJson ? JsonText.OfKind("SnapshotList", json =>
                         {
                             json.WriteStartArray("snapshots");
@@ -113,7 +113,7 @@ internal static class SnapshotFiles
                                     : [],
                         }
                     );
-                await run.Terminal.Out.WriteAsync(
+                await run.Terminal.PrintAsync(
                     run.IsJson ? JsonText.OfKind("Snapshot", json => Write(json, verdict)) : Describe(verdict)
                 );
                 return verdict.Validity == SnapshotValidity.Valid ? 0 : (int)FailureCode.Findings;

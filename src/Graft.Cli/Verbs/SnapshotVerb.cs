@@ -27,7 +27,7 @@ internal static class SnapshotVerb
                     using (response)
                     {
                         ulong? index = NodeHttp.IndexOf(response);
-                        await run.Terminal.Out.WriteAsync(
+                        await run.Terminal.PrintAsync(
                             run.IsJson ? JsonText.OfKind("Snapshot", json =>
                                 {
                                     json.WriteString("node", http.Node.ToString());

@@ -55,7 +55,7 @@ internal static class StateBackup
                 run.Warn($"{DescribeMissing(backup)}; to see why, run the command without --partial{slow}");
             }
 
-            await run.Terminal.Out.WriteAsync(
+            await run.Terminal.PrintAsync(
                 Render(run, path, node, backup, encrypted?.Hash ?? Convert.ToHexStringLower(hash), encrypted)
             );
             return 0;

@@ -63,7 +63,7 @@ internal static class StateRestore
             }
 
             ClusterId? cluster = isDryRun ? null : GraftBackup.RestoreVerified(file, backup, directory!);
-            await run.Terminal.Out.WriteAsync(Render(run, path, backup, directory, cluster));
+            await run.Terminal.PrintAsync(Render(run, path, backup, directory, cluster));
         }
         catch (Exception failed)
             when (failed

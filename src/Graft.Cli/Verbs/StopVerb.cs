@@ -81,7 +81,7 @@ internal static class StopVerb
             bool isNotified = changed.Told.Contains(member.Node);
             if (run.IsJson)
             {
-                await run.Terminal.Out.WriteAsync(JsonText.OfKind("MembersChanged", json =>
+                await run.Terminal.PrintAsync(JsonText.OfKind("MembersChanged", json =>
                     {
                         json.WriteString("removed", member.Node.ToString());
                         json.WriteString("address", member.Address);
@@ -91,7 +91,7 @@ internal static class StopVerb
             }
             else
             {
-                await run.Terminal.Out.WriteAsync($"removed {NodeNames.Name(member)} from the cluster\n");
+                await run.Terminal.PrintAsync($"removed {NodeNames.Name(member)} from the cluster\n");
             }
 
             if (!isNotified)

@@ -94,9 +94,7 @@ internal static class SupportBundleVerb
                 await WriteAsync(bundle, path);
             }
 
-            await run.Terminal.Out.WriteAsync(
-                run.IsJson ? Json(bundle, path, isDryRun) : Describe(bundle, path, isDryRun)
-            );
+            await run.Terminal.PrintAsync(run.IsJson ? Json(bundle, path, isDryRun) : Describe(bundle, path, isDryRun));
             return 0;
         });
     }

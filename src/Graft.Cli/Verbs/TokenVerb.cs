@@ -72,7 +72,7 @@ internal static class TokenVerb
 
             if (run.IsJson)
             {
-                await run.Terminal.Out.WriteAsync(JsonText.OfKind("TokenCreated", json =>
+                await run.Terminal.PrintAsync(JsonText.OfKind("TokenCreated", json =>
                     {
                         json.WriteString("id", id);
                         json.WriteString("token", text);
@@ -81,7 +81,7 @@ internal static class TokenVerb
             }
             else
             {
-                await run.Terminal.Out.WriteAsync($"{text}\n");
+                await run.Terminal.PrintAsync($"{text}\n");
             }
 
             run.Inform($"token {id} {Describe(expiry)}; save the token now, because it can't be shown again");
@@ -97,7 +97,7 @@ internal static class TokenVerb
                 AccountList list = await AccountEdit.ListAsync(connection, cancellation);
                 if (run.IsJson)
                 {
-                    await run.Terminal.Out.WriteAsync(JsonText.OfKind("TokenList", json =>
+                    await run.Terminal.PrintAsync(JsonText.OfKind("TokenList", json =>
                         {
                             json.WriteStartArray("tokens");
                             foreach (AccountToken token in list.Tokens.Values)
@@ -115,7 +115,7 @@ internal static class TokenVerb
                 }
                 else
                 {
-                    await run.Terminal.Out.WriteAsync(
+                    await run.Terminal.PrintAsync(
                         run.Shape.Of(
                             ["id", "user", "expires", "?note"],
                             list.Tokens.Values.Select(token =>

@@ -243,7 +243,7 @@ internal static class UserVerb
             async (run, connection, cancellation) =>
             {
                 AccountList list = await AccountEdit.ListAsync(connection, cancellation);
-                await run.Terminal.Data.WriteAsync(
+                await run.Terminal.PrintDataAsync(
                     run.IsJson
                         ? JsonText.OfKind("UserList", json => WriteJson(json, list))
                         : run.Shape.Of(

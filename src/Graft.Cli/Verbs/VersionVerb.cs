@@ -12,7 +12,7 @@ internal static class VersionVerb
             string platform = RuntimeInformation.RuntimeIdentifier;
             if (run.IsJson)
             {
-                await run.Terminal.Out.WriteAsync(JsonText.OfKind("Version", json =>
+                await run.Terminal.PrintAsync(JsonText.OfKind("Version", json =>
                     {
                         json.WriteString("version", GraftVersion.Text);
                         json.WriteString("commit", GraftVersion.Commit);
@@ -22,7 +22,7 @@ internal static class VersionVerb
             }
             else
             {
-                await run.Terminal.Out.WriteAsync($"graft {GraftVersion.Text}  ({runtime}, {platform})\n");
+                await run.Terminal.PrintAsync($"graft {GraftVersion.Text}  ({runtime}, {platform})\n");
             }
 
             return 0;

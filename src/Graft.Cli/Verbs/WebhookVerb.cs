@@ -112,7 +112,7 @@ internal static class WebhookVerb
             {
                 JsonElement response = await CallAsync(run, connection, HttpMethod.Get, Path, null, cancellation);
                 JsonElement[] all = [.. response.GetProperty("webhooks").EnumerateArray()];
-                await run.Terminal.Out.WriteAsync(run.IsJson ? JsonText.OfKind("WebhookList", json =>
+                await run.Terminal.PrintAsync(run.IsJson ? JsonText.OfKind("WebhookList", json =>
                         {
                             json.WriteStartArray("webhooks");
                             foreach (JsonElement webhook in all)
@@ -226,7 +226,7 @@ internal static class WebhookVerb
         string summary = webhook.TryGetProperty("state", out JsonElement state)
             ? $"webhook {webhook.GetProperty("name")} is {state}"
             : $"removed webhook {webhook.GetProperty("name")}";
-        await run.Terminal.Out.WriteAsync(
+        await run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind(kind, json => WriteFields(json, webhook))
             : hasSecret ? $"{secret}\n"
             : $"{summary}\n"

@@ -77,12 +77,12 @@ internal sealed class WorkRegistry(MemberCaller member, TimeProvider time) : ILe
         var reader = new FieldReader(result.Span);
         if (reader.Byte() == MapQueries.End)
         {
-            return [];
+            return [with(StringComparer.Ordinal)];
         }
 
         // Skip the version and the times.
         (_, _, _) = (reader.Number(), reader.Number(), reader.Number());
-        return [.. System.Text.Encoding.UTF8.GetString(reader.Bytes()).Split('\n')];
+        return [with(StringComparer.Ordinal), .. System.Text.Encoding.UTF8.GetString(reader.Bytes()).Split('\n')];
     }
 
     private async Task PollAsync(LeaderPlacement placement, CancellationToken ended)

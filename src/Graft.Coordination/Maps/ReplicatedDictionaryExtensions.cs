@@ -114,6 +114,5 @@ public static class ReplicatedDictionaryExtensions
 
     [RequiresUnreferencedCode(Reflection)]
     [RequiresDynamicCode(Reflection)]
-    private static JsonTypeInfo<TValue> ByReflection<TValue>() =>
-        (JsonTypeInfo<TValue>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TValue));
+    private static JsonTypeInfo<TValue> ByReflection<TValue>() => JsonSerializerOptions.Web.GetTypeInfo<TValue>();
 }

@@ -10,7 +10,7 @@ namespace Graft.Server;
 /// <param name="runId">Identifies the server run that the alarm numbers belong to.</param>
 internal sealed class EventWriter(IBufferWriter<byte> output, string runId)
 {
-    private readonly Dictionary<string, string> _last = [];
+    private readonly Dictionary<string, string> _last = [with(StringComparer.Ordinal)];
 
     /// <summary>The last log entry that was sent to the client or skipped.</summary>
     internal ulong Entry { get; set; }

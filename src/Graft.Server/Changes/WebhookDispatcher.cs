@@ -25,7 +25,7 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
     private readonly List<Running> _running = [];
 
     // The revisions that this leader has stored, and whose senders haven't started yet.
-    private readonly Dictionary<string, long> _ownRevisions = [];
+    private readonly Dictionary<string, long> _ownRevisions = [with(StringComparer.Ordinal)];
     private readonly Task _loop;
     private TaskCompletionSource _urgentChange = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long? _savedAt;

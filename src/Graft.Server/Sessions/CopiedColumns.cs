@@ -72,7 +72,7 @@ internal sealed class CopiedColumns
             return statements;
         }
 
-        Dictionary<string, int> removedAt = [];
+        Dictionary<string, int> removedAt = [with(StringComparer.Ordinal)];
         foreach ((int at, SqlStatement statement) in statements.Index())
         {
             if (Read(statement)?.Removed is { } removed)
@@ -82,7 +82,7 @@ internal sealed class CopiedColumns
         }
 
         SqlStatement[] result = [.. statements];
-        Dictionary<string, string[]> tables = [];
+        Dictionary<string, string[]> tables = [with(StringComparer.Ordinal)];
         foreach ((int at, SqlStatement statement) in statements.Index())
         {
             if (Read(statement) is not { _table: > 0 } copy)

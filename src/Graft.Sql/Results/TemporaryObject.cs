@@ -104,16 +104,16 @@ internal sealed record TemporaryObject
     internal static ReadOnlyMemory<byte> ReadRow(ReadOnlyMemory<byte> rows, Span<SqlValue> values)
     {
         var reader = new SqlByteReader(rows);
-        foreach (ref SqlValue value in values)
+        for (int i = 0; i < values.Length; i++)
         {
             if (reader.Rest.Span is [ShortInteger, ..])
             {
                 reader.ReadByte("the tag of a value");
-                value = SqlValue.FromInteger(reader.ReadNumber("an integer", 0, long.MaxValue));
+                values[i] = SqlValue.FromInteger(reader.ReadNumber("an integer", 0, long.MaxValue));
             }
             else
             {
-                value = reader.ReadValue(isParameter: false);
+                values[i] = reader.ReadValue(isParameter: false);
             }
         }
 

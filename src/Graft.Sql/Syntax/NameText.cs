@@ -27,7 +27,7 @@ internal static class NameText
         {
             if (Rune.DecodeFromUtf8(name, out Rune letter, out int used) == OperationStatus.Done)
             {
-                text.Append(letter.ToString());
+                text.Append(letter);
             }
             else
             {

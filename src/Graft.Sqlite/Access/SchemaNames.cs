@@ -52,7 +52,10 @@ internal sealed class SchemaNames
         );
         Discarded = DiscardedTables.In(objects);
         ViewsOfSchema = VisibleView.FindAll(objects);
-        ViewsOfOwn = MentionsInternalTables && connection is not null ? FindViewsOfOwn(connection, Objects, costs) : [];
+        ViewsOfOwn =
+            MentionsInternalTables && connection is not null
+                ? FindViewsOfOwn(connection, Objects, costs)
+                : [with(StringComparer.Ordinal)];
     }
 
     /// <summary>The names of a database without tables.</summary>

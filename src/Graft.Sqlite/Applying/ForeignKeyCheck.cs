@@ -18,7 +18,7 @@ internal sealed class ForeignKeyCheck(
 )
 {
     // The number of violations per pair of child and parent tables before foreign keys were turned off.
-    private Dictionary<string, long> _countsBefore = [];
+    private Dictionary<string, long> _countsBefore = [with(StringComparer.Ordinal)];
 
     // The violating rows before foreign keys were turned off; null if they were only counted.
     private BrokenRows? _rowsBefore;
@@ -42,7 +42,7 @@ internal sealed class ForeignKeyCheck(
     internal void RecordBrokenBefore()
     {
         _versionBefore = session.Rules.ChecksAffectedKeys && !HasRunDefinition ? ReadSchemaVersion() : null;
-        (_countsBefore, _rowsBefore) = ([], null);
+        (_countsBefore, _rowsBefore) = ([with(StringComparer.Ordinal)], null);
         if (!MayBeBroken)
         {
             return;

@@ -27,7 +27,7 @@ internal sealed unsafe class JsonValues(SqliteConnection original) : IDisposable
     ]);
 
     private readonly SqliteLibrary _library = original.Library;
-    private readonly Dictionary<string, SqliteStatement> _statements = [];
+    private readonly Dictionary<string, SqliteStatement> _statements = [with(StringComparer.Ordinal)];
 
     public void Dispose()
     {

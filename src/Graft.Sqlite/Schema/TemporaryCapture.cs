@@ -23,6 +23,7 @@ internal static class TemporaryCapture
 
         HashSet<string> filled =
         [
+            with(StringComparer.Ordinal),
             .. before.Objects.Where(static each => !each.Rows.IsEmpty).Select(static each => each.Name),
         ];
         int[] tables =

@@ -38,7 +38,11 @@ internal sealed class ReplacedRows(
             return;
         }
 
-        HashSet<string> withDeletedChildren = [.. references.SelectMany(key => ParentsOfDeletedRows(key, table))];
+        HashSet<string> withDeletedChildren =
+        [
+            with(StringComparer.Ordinal),
+            .. references.SelectMany(key => ParentsOfDeletedRows(key, table)),
+        ];
         string[] others = [.. table.Before.Stored.Except(table.Identity, StringComparer.Ordinal)];
 
         // A foreign key action such as SET NULL changes only references.

@@ -106,6 +106,7 @@ internal sealed class SchemaChanges(UndoDatabase database)
 
         HashSet<string> kept =
         [
+            with(StringComparer.Ordinal),
             .. new TableDefinition(after.Sql).Constraints.Keys,
             .. new TableDefinition(table.Now?.Sql ?? "").Constraints.Keys,
         ];

@@ -16,6 +16,7 @@ internal sealed class TriggerSuspension
     {
         _virtualTables =
         [
+            with(StringComparer.Ordinal),
             .. database
                 .Texts("SELECT name, sql FROM main.sqlite_master WHERE type='table' AND rootpage=0")
                 .Where(static row => VirtualTable.Read(row[1]) is not { IsOfExtension: true })
@@ -63,6 +64,7 @@ internal sealed class TriggerSuspension
         // The restored row itself already has the values that its triggers once wrote.
         HashSet<string> stale =
         [
+            with(StringComparer.Ordinal),
             .. table
                 .SelectMany(static row => TriggerText.TargetsOf(row[2]))
                 .Except([.. _virtualTables, table.Key], StringComparer.Ordinal),

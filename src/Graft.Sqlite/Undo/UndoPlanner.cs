@@ -359,12 +359,14 @@ internal sealed class UndoPlanner
         List<UndoTablePlan> plans = [.. _tables.Select(static table => table.Plan)];
         HashSet<string> maintained =
         [
+            with(StringComparer.Ordinal),
             .. _tables
                 .Where(static table => table.Rows.Count > 0 && !table.Plan.IsRecreated)
                 .SelectMany(_triggers.MaintainedBy),
         ];
         HashSet<string> neglected =
         [
+            with(StringComparer.Ordinal),
             .. _tables.Where(static table => table.Restored.Any()).SelectMany(_triggers.NeglectedBy),
         ];
         foreach (DumpedTable table in virtualTables)

@@ -15,7 +15,7 @@ internal sealed class ClusterEngineConfig(Engines engines)
 
     // These are read from any thread, so they are replaced rather than mutated.
     private volatile Fingerprint? _inForce;
-    private volatile Dictionary<string, Fingerprint> _offers = [];
+    private volatile Dictionary<string, Fingerprint> _offers = [with(StringComparer.Ordinal)];
     private volatile string? _refusal;
 
     /// <summary>The engines available to this node.</summary>

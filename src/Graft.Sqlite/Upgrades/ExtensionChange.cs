@@ -148,6 +148,7 @@ internal static class ExtensionChange
     {
         HashSet<string> replaced =
         [
+            with(StringComparer.Ordinal),
             .. before
                 .Active.Except(next.Active)
                 .Concat(next.Active.Except(before.Active))

@@ -260,7 +260,7 @@ internal sealed class EffectsAppender(
         }
     }
 
-    private void AppendAlone(EntryId entry, Memory<byte> payload, PayloadBlock block)
+    private void AppendAlone(EntryId entry, ReadOnlyMemory<byte> payload, PayloadBlock block)
     {
         log.Append([StoredEntry.Born(entry, EntryKind.Command, payload)], block);
         Track(new UnappliedEntry(entry.Index, payload.Length, default, default, 0));

@@ -115,7 +115,7 @@ public static class GraftGroupExtensions
 
     [RequiresUnreferencedCode(UsesReflection)]
     [RequiresDynamicCode(UsesReflection)]
-    private static JsonTypeInfo<T> Reflect<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+    private static JsonTypeInfo<T> Reflect<T>() => JsonSerializerOptions.Web.GetTypeInfo<T>();
 
     // Each method registers RaftGroups, and returns the function that describes one group.
     private static class Typed<

@@ -51,8 +51,8 @@ public static class GraftServiceCollectionExtensions
         where TMachine : class, IStateMachine<TCommand, TResult> =>
         services.AddGraft<TMachine, TCommand, TResult>(
             section,
-            (JsonTypeInfo<TCommand>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TCommand)),
-            (JsonTypeInfo<TResult>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TResult))
+            JsonSerializerOptions.Web.GetTypeInfo<TCommand>(),
+            JsonSerializerOptions.Web.GetTypeInfo<TResult>()
         );
 
     /// <summary>

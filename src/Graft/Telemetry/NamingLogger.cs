@@ -11,7 +11,7 @@ namespace Graft;
 /// </summary>
 internal sealed class NamingLogger(ILogger logger) : ILogger
 {
-    private readonly ConcurrentDictionary<string, string> _names = [];
+    private readonly ConcurrentDictionary<string, string> _names = [with(StringComparer.Ordinal)];
 
     /// <summary>Returns the name of a group's database, or null if the group has none.</summary>
     internal Func<GroupId, string?> FindDatabase { get; set; } = static _ => null;

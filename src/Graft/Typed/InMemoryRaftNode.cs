@@ -35,8 +35,8 @@ public sealed class InMemoryRaftNode<TMachine, TCommand, TResult> : IRaftNode<TM
     public InMemoryRaftNode(TMachine machine)
         : this(
             machine,
-            (JsonTypeInfo<TCommand>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TCommand)),
-            (JsonTypeInfo<TResult>)JsonSerializerOptions.Web.GetTypeInfo(typeof(TResult))
+            JsonSerializerOptions.Web.GetTypeInfo<TCommand>(),
+            JsonSerializerOptions.Web.GetTypeInfo<TResult>()
         ) { }
 
     /// <summary>Creates a node for a state machine, with the given JSON metadata.</summary>

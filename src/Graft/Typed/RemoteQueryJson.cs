@@ -42,7 +42,7 @@ internal static class RemoteQueryJson
     {
         if (JsonSerializer.IsReflectionEnabledByDefault)
         {
-            return (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+            return JsonSerializerOptions.Web.GetTypeInfo<T>();
         }
 
         return

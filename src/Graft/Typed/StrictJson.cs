@@ -46,7 +46,7 @@ internal static class StrictJson
         strict.UnmappedMemberHandling = refusesUnknown
             ? JsonUnmappedMemberHandling.Disallow
             : strict.UnmappedMemberHandling;
-        return (JsonTypeInfo<T>)strict.GetTypeInfo(typeof(T));
+        return strict.GetTypeInfo<T>();
     }
 
     private static void Tighten(JsonTypeInfo type, RequiredMembers needed)

@@ -102,7 +102,7 @@ internal sealed class HistoryModel
         {
             last = Math.Min(Last, from + _random.Next(most));
             (LogIndex begin, LogIndex end) = (new((ulong)from), new((ulong)last));
-            DateTimeOffset time = At(Seconds[from..(last + 1)].Max());
+            DateTimeOffset time = At(Seconds.Take(from..(last + 1)).Max());
             ObjectName name = isSealed
                 ? new LogName(Sample.Cluster, Sample.Group, Sample.Epoch, begin, end, time)
                 : Sample.Tail((ulong)from) with
@@ -120,7 +120,7 @@ internal sealed class HistoryModel
                 Sample.Group,
                 Sample.Epoch,
                 EntryId.Of(3, (ulong)index),
-                At(Seconds[1..(index + 1)].Max()),
+                At(Seconds.Take(1..(index + 1)).Max()),
                 (ulong)_random.NextInt64()
             ),
             Parts: 1,

@@ -445,7 +445,7 @@ public sealed class ArchiveUndoEvidenceTests
     {
         public override async Task WriteAsync(string? value)
         {
-            await base.WriteAsync(value);
+            GetStringBuilder().Append(value);
             await onLine(value ?? "");
         }
 

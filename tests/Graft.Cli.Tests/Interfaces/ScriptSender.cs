@@ -151,7 +151,7 @@ internal sealed class ScriptSender(string address, string database) : IDisposabl
         using CancellationTokenSource limit = HangLimit.Start();
         using Process python = Process.Start(start)!;
         await using CancellationTokenRegistration killing = limit.Token.Register(python.Kill);
-        await python.StandardInput.WriteAsync(items.ToJsonString());
+        await python.StandardInput.WriteAsync(items.ToJsonString(), Token);
         python.StandardInput.Close();
 
         string errors = await python.StandardError.ReadToEndAsync(Token);

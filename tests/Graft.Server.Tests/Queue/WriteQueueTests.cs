@@ -284,5 +284,5 @@ public sealed class WriteQueueTests : IAsyncLifetime
     }
 
     private static long NumberOf(string answer) =>
-        System.Text.Json.JsonDocument.Parse(answer[4..]).RootElement.GetProperty("sequence_number").GetInt64();
+        System.Text.Json.JsonElement.Parse(answer[4..]).GetProperty("sequence_number").GetInt64();
 }

@@ -270,7 +270,7 @@ public sealed class AdministrationApiTests : IAsyncLifetime
     private static JsonElement Parse(string answer)
     {
         Assert.StartsWith("200 ", answer, StringComparison.Ordinal);
-        return JsonDocument.Parse(answer[4..]).RootElement;
+        return JsonElement.Parse(answer[4..]);
     }
 
     private static string? Text(JsonElement element, string name) => element.GetProperty(name).GetString();

@@ -423,10 +423,7 @@ public sealed class DataApiTests : IAsyncLifetime
     public async Task A_write_repeated_with_the_same_idempotency_key_applies_once()
     {
         string opened = await _server.Client.PostAsync("/api/v1/sessions?lifetime=1m");
-        string session = System
-            .Text.Json.JsonDocument.Parse(opened[4..])
-            .RootElement.GetProperty("session")
-            .GetString()!;
+        string session = System.Text.Json.JsonElement.Parse(opened[4..]).GetProperty("session").GetString()!;
         Assert.StartsWith("201 ", opened, StringComparison.Ordinal);
 
         string first = await _server.Client.AskAsync(
@@ -480,10 +477,7 @@ public sealed class DataApiTests : IAsyncLifetime
     public async Task An_outcome_query_requires_a_session_and_sequence_number()
     {
         string opened = await _server.Client.PostAsync("/api/v1/sessions");
-        string session = System
-            .Text.Json.JsonDocument.Parse(opened[4..])
-            .RootElement.GetProperty("session")
-            .GetString()!;
+        string session = System.Text.Json.JsonElement.Parse(opened[4..]).GetProperty("session").GetString()!;
 
         foreach (string query in (string[])[$"session={session}", $"session={session}&number=0", "sequence=0", ""])
         {

@@ -21,10 +21,14 @@ public sealed partial class FinalRefusalTests : IDisposable
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    [GeneratedRegex("retry|try again|unknown|SQLITE_BUSY|UNAVAILABLE|INTERNAL|^5", RegexOptions.IgnoreCase)]
+    [GeneratedRegex(
+        "retry|try again|unknown|SQLITE_BUSY|UNAVAILABLE|INTERNAL|^5",
+        RegexOptions.IgnoreCase,
+        matchTimeoutMilliseconds: 1000
+    )]
     private static partial Regex Temporary { get; }
 
-    [GeneratedRegex("memory|too large|exceeds the limit")]
+    [GeneratedRegex("memory|too large|exceeds the limit", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
     private static partial Regex Refusal { get; }
 
     public void Dispose() => HeapLimit.OfProcess = null;

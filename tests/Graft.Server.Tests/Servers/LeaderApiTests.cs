@@ -79,6 +79,6 @@ public sealed class LeaderApiTests
     private static JsonElement Parse(string answer)
     {
         Assert.StartsWith("200 ", answer, StringComparison.Ordinal);
-        return JsonDocument.Parse(answer[4..]).RootElement;
+        return JsonElement.Parse(answer[4..]);
     }
 }

@@ -206,6 +206,6 @@ public sealed class MembersApiTests
     private static JsonElement Parse(string answer)
     {
         Assert.StartsWith("200 ", answer, StringComparison.Ordinal);
-        return JsonDocument.Parse(answer[4..]).RootElement;
+        return JsonElement.Parse(answer[4..]);
     }
 }

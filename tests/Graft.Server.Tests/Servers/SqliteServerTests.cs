@@ -893,9 +893,9 @@ public sealed class SqliteServerTests : IAsyncLifetime
         Assert.Equal(contents[0], contents[2]);
         Assert.Equal(
             12,
-            JsonDocument
+            JsonElement
                 .Parse(contents[0][4..])
-                .RootElement.GetProperty("results")[0]
+                .GetProperty("results")[0]
                 .GetProperty("values")
                 .EnumerateArray()
                 .Select(static row => row[1].GetRawText())
@@ -910,7 +910,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
         string opened = await server.Client.PostAsync("/api/v1/sessions");
-        string session = JsonDocument.Parse(opened[4..]).RootElement.GetProperty("session").GetString()!;
+        string session = JsonElement.Parse(opened[4..]).GetProperty("session").GetString()!;
         await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(a UNIQUE)","INSERT INTO t VALUES(1)"]""");
 
         await server.Client.AskAsync(
@@ -947,7 +947,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
                 string resolved = await follower.Client.GetAsync(
                     $"/api/v1/outcome?{HttpCaller.Header(response, "X-Graft-Write")}"
                 );
-                outcome = JsonDocument.Parse(resolved[4..]).RootElement.GetProperty("outcome").GetString()!;
+                outcome = JsonElement.Parse(resolved[4..]).GetProperty("outcome").GetString()!;
             }
 
             outcomes[i] = outcome;
@@ -957,12 +957,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
             "/db/query?level=linearizable&q=SELECT+a,count(*)+FROM+t+GROUP+BY+a"
         );
         Dictionary<int, int> counts = [];
-        if (
-            JsonDocument
-                .Parse(read[4..])
-                .RootElement.GetProperty("results")[0]
-                .TryGetProperty("values", out JsonElement rows)
-        )
+        if (JsonElement.Parse(read[4..]).GetProperty("results")[0].TryGetProperty("values", out JsonElement rows))
         {
             counts = rows.EnumerateArray()
                 .ToDictionary(static row => row[0].GetInt32(), static row => row[1].GetInt32());

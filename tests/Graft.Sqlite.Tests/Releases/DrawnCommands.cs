@@ -16,20 +16,21 @@ public sealed class DrawnCommands
         string path = Environment.GetEnvironmentVariable(Variable) ?? "";
         Assert.SkipWhen(path.Length == 0, $"{Variable} names no file. ReleasedNodesTests sets it.");
         ulong scripts = ulong.Parse(Environment.GetEnvironmentVariable(Count) ?? "100", CultureInfo.InvariantCulture);
+        CancellationToken token = TestContext.Current.CancellationToken;
         await using StreamWriter drawn = File.CreateText(path);
         for (ulong seed = 1; seed <= scripts; seed++)
         {
-            await drawn.WriteLineAsync();
+            await drawn.WriteLineAsync(token);
             foreach (SqlRequest request in new ScriptDraws(new SeededRandom(seed)).Script())
             {
-                await drawn.WriteLineAsync(Convert.ToHexString(SqlWire.Encode(request)));
+                await drawn.WriteLineAsync(Convert.ToHexString(SqlWire.Encode(request)), token);
             }
         }
 
-        await drawn.WriteLineAsync();
+        await drawn.WriteLineAsync(token);
         await foreach (string call in CallsAsync().Concat(Alterations().Concat(Retries()).ToAsyncEnumerable()))
         {
-            await drawn.WriteLineAsync(Convert.ToHexString(SqlWire.Encode(TestDatabase.Request(call))));
+            await drawn.WriteLineAsync(Convert.ToHexString(SqlWire.Encode(TestDatabase.Request(call))), token);
         }
     }
 

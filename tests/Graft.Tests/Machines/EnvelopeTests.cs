@@ -18,9 +18,7 @@ public sealed class EnvelopeTests
 
             Assert.Equal(
                 ["", "one"],
-                host.Arguments.Select(static argument =>
-                    JsonDocument.Parse(argument).RootElement.GetProperty("data").GetString()
-                )
+                host.Arguments.Select(static argument => JsonElement.Parse(argument).GetProperty("data").GetString())
             );
             Assert.Equal((0, 1), (AnswerTo(harness, 1).Status, AnswerTo(harness, 2).Status));
             Assert.Contains("a program, which takes a text", AnswerTo(harness, 2).Text, StringComparison.Ordinal);

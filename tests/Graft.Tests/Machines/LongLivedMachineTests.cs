@@ -218,7 +218,7 @@ public sealed class LongLivedMachineTests
         var back = new StringBuilder();
         foreach (
             JsonElement line in host
-                .Lines.Select(line => JsonDocument.Parse(line).RootElement)
+                .Lines.Select(line => JsonElement.Parse(line))
                 .Where(line => line.GetProperty("op").GetString() == "restore")
         )
         {

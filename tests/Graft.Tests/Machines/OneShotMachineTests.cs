@@ -173,9 +173,7 @@ public sealed class OneShotMachineTests
             Assert.Equal("\0a,b", await cluster.Leader.ReadAsync(ReadConsistency.Linearizable));
             Assert.Equal(
                 [1, 3, 3, 2],
-                host.Arguments.Select(argument =>
-                    JsonDocument.Parse(argument).RootElement.GetProperty("type").GetInt32()
-                )
+                host.Arguments.Select(argument => JsonElement.Parse(argument).GetProperty("type").GetInt32())
             );
             Assert.All(host.Arguments, argument =>
                 Assert.StartsWith("""{"id":"me",""", argument, StringComparison.Ordinal)

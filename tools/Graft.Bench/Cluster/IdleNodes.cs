@@ -31,7 +31,8 @@ internal sealed record IdleNodes(IReadOnlyList<double> Share, IReadOnlyList<doub
                 };
                 nodes.Add(await NodeChild.StartAsync(options, stop));
                 await Console.Error.WriteLineAsync(
-                    $"node {node + 1} of {count} is up after {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s"
+                    $"node {node + 1} of {count} is up after {Stopwatch.GetElapsedTime(began).TotalSeconds:0.0} s",
+                    CancellationToken.None
                 );
             }
 

@@ -115,7 +115,8 @@ internal static class ChangesCommand
                 await Console.Error.WriteLineAsync(
                     FormattableString.Invariant(
                         $"{clients} clients, round {round}: {with[^1]:N0}/s, {without[^1]:N0}/s"
-                    )
+                    ),
+                    CancellationToken.None
                 );
             }
 

@@ -70,7 +70,8 @@ internal static class ReplicationCommand
                     theirs.Add(await RunRoundAsync(baseline, workload, clients, arguments.Seconds, stop));
                     await Console.Error.WriteLineAsync(
                         FormattableString.Invariant($"{workload.Name}, {clients} clients, round {round}: ")
-                            + FormattableString.Invariant($"{ours[^1].PerSecond:N0}/s, {theirs[^1].PerSecond:N0}/s")
+                            + FormattableString.Invariant($"{ours[^1].PerSecond:N0}/s, {theirs[^1].PerSecond:N0}/s"),
+                        CancellationToken.None
                     );
                 }
 

@@ -181,7 +181,10 @@ internal sealed class ScaleRun(OwnHttpCluster cluster, HttpClient http, int data
     }
 
     private Task ReportAsync(FormattableString line) =>
-        Console.Error.WriteLineAsync($"{databases} databases, {line.ToString(CultureInfo.InvariantCulture)}");
+        Console.Error.WriteLineAsync(
+            $"{databases} databases, {line.ToString(CultureInfo.InvariantCulture)}",
+            CancellationToken.None
+        );
 
     /// <param name="Name">What happened to the cluster.</param>
     /// <param name="ProcessorTime">The CPU time of all nodes.</param>

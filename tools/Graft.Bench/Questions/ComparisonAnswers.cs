@@ -84,7 +84,7 @@ internal static class ComparisonAnswers
             }
             catch (BenchmarkFailedException absent)
             {
-                await Console.Error.WriteLineAsync(absent.Message);
+                await Console.Error.WriteLineAsync(absent.Message, CancellationToken.None);
                 notes.Add($"`{system}` wasn't installed.");
             }
         }

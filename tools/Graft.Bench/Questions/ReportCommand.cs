@@ -67,7 +67,7 @@ internal static class ReportCommand
             bool isComplete = false;
             int status = await StoppableRun.RunAsync(async stop =>
             {
-                await Console.Error.WriteLineAsync($"{question.Name}: {question.Text}");
+                await Console.Error.WriteLineAsync($"{question.Name}: {question.Text}", CancellationToken.None);
                 Answer answer = await MeasureAsync(question, arguments, stop);
                 isComplete = answer.IsComplete;
                 string machine = Machine.Describe();

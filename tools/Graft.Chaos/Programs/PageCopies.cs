@@ -59,6 +59,7 @@ internal sealed partial class PageCopies(IReadOnlyList<string> nodes) : IDisposa
         // The leader exports one lag metric for each other member.
         HashSet<string> MembersOf(string group) =>
             [
+                with(StringComparer.Ordinal),
                 .. lags.Where(lag => lag.Groups["group"].Value == group && lag.Groups["lag"].Length <= LagDigitsMax)
                     .SelectMany(static lag => new[] { lag.Groups["node"].Value, lag.Groups["peer"].Value }),
             ];

@@ -8,7 +8,7 @@ namespace Graft.Swarm;
 internal sealed class PlainPages
 {
     private readonly SortedDictionary<string, byte[]> _databases = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, List<(uint Number, byte[] Page)>> _open = [];
+    private readonly Dictionary<string, List<(uint Number, byte[] Page)>> _open = [with(StringComparer.Ordinal)];
 
     internal byte[] this[string database] => _databases.GetValueOrDefault(database, []);
 

@@ -56,7 +56,7 @@ internal sealed record Release(
         );
     }
 
-    private static JsonTypeInfo<T> Json<T>() => (JsonTypeInfo<T>)JsonSerializerOptions.Web.GetTypeInfo(typeof(T));
+    private static JsonTypeInfo<T> Json<T>() => JsonSerializerOptions.Web.GetTypeInfo<T>();
 
     internal sealed record Place(string Name);
 
