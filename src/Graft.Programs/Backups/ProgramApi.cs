@@ -46,11 +46,29 @@ internal sealed class ProgramApi(
     // The application's files and output may contain secrets, so the permission read gives no access.
     private Route[] CreateRoutes(RestoreApi restore) =>
         [
-            new Route(Path, RequiredPermission.Login) { Get = DescribeAsync },
-            new Route(OutputPath, RequiredPermission.Administrator) { Get = WriteOutputAsync },
+            new Route(Path, RequiredPermission.Login)
+            {
+                Get = DescribeAsync,
+                GetOptions = new(
+                    QueryOption.Flag("linearizable", "Wait for all committed changes first."),
+                    QueryOption.Flag("brief", "Omit the reports of the nodes.")
+                ),
+            },
+            new Route(OutputPath, RequiredPermission.Administrator)
+            {
+                Get = WriteOutputAsync,
+                GetOptions = new(
+                    QueryOption.Text("node", "The node whose output to return."),
+                    QueryOption.Flag("forwarded", "Another node forwarded the request.")
+                ),
+            },
             new Route($"{Path}/backup", RequiredPermission.Backup)
             {
                 Get = BackUpAsync,
+                GetOptions = new(
+                    QueryOption.Flag("noleader", "Return this node's data, which may be stale."),
+                    QueryOption.Text("confirm", "The ID with which the client confirms the backup.")
+                ),
                 IsBackup = true,
                 IsStream = true,
             },

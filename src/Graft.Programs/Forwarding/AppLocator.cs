@@ -97,6 +97,10 @@ internal sealed class AppLocator : IAppLocator, IDisposable
         return new Route(MachineDialer.Path, RequiredPermission.Administrator)
         {
             Get = calls.ServeAsync,
+            GetOptions = new(
+                QueryOption.Text("port", "The application's port."),
+                QueryOption.Flag(MachineDialer.WaitForFiles, "Hold responses until file changes are committed.")
+            ),
             IsStream = true,
         };
     }

@@ -56,7 +56,7 @@ internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports
             );
         }
 
-        var target = new AppTarget(port, exchange.Parameters.Find(MachineDialer.WaitForFiles) is "true");
+        var target = new AppTarget(port, exchange.Parameters.Has(MachineDialer.WaitForFiles));
         await using ProgramStream? program = await locator.ConnectHereAsync(target, exchange.Aborted);
         if (program is null)
         {

@@ -36,7 +36,9 @@ internal sealed class ActivityApi
         {
             Keys = KeyHandling.Harmless,
             Get = ListAsync,
+            GetOptions = RouteOptions.Activity,
             Delete = CancelAsync,
+            DeleteOptions = RouteOptions.CancelActivity,
             AuditsAllUsers = true,
         };
 

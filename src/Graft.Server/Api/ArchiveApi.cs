@@ -11,6 +11,7 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
 {
     internal async Task ShowAsync(RequestContext exchange)
     {
+        bool isBrief = exchange.Parameters.Has("brief");
         IReadOnlyList<MemberReport> reports = await cluster.QueryMembersAsync(exchange.Aborted);
         NodeVitals[] nodes = [.. reports.Select(static report => report.Vitals).OfType<NodeVitals>()];
         var response = new JsonObject { ["place"] = archive?.Location };
@@ -38,7 +39,7 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
             response["trouble"] = health.Trouble.Length > 0 ? health.Trouble : null;
             response["trouble_since"] = TextOf(health.Since);
             response["retention_days"] = archive.Retention.TotalDays;
-            if (!exchange.Parameters.Has("brief"))
+            if (!isBrief)
             {
                 await AddInventoryAsync(response, archive, exchange);
             }
@@ -50,6 +51,7 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
     /// <summary>Uploads a base snapshot, and responds once the snapshot has been read back.</summary>
     internal async Task SendSnapshotAsync(RequestContext exchange)
     {
+        bool acceptsLoss = exchange.Parameters.Has("accept_loss");
         if (await cluster.TryRedirectAsync(exchange))
         {
             return;
@@ -75,7 +77,7 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
         try
         {
             ArchivedBase stored = await archive.SendBaseAsync(cluster.Group.Id, exchange.Aborted);
-            if (exchange.Parameters.Has("accept_loss"))
+            if (acceptsLoss)
             {
                 await cluster.Node.NotifyMembersAsync(
                     archive.AcceptLoss(cluster.Group.Id),

@@ -84,12 +84,8 @@ internal sealed class ChangesApi(
 
     private static ChangeStreamOptions ReadOptions(RequestContext exchange, ChangeEventId? lastEvent)
     {
-        string[] tables = [.. exchange.Request.Query["table"].OfType<string>()];
-        if (
-            exchange.Parameters.Has("tables")
-            || tables.Length > TablesMax
-            || tables.Contains("", StringComparer.Ordinal)
-        )
+        string[] tables = [.. exchange.Parameters.All("table")];
+        if (tables.Length > TablesMax || tables.Contains("", StringComparer.Ordinal))
         {
             throw new RequestRefusedException(
                 $"name each table in its own parameter, as in table=orders&table=items, and at most {TablesMax} tables"
@@ -99,10 +95,9 @@ internal sealed class ChangesApi(
         return new ChangeStreamOptions
         {
             // A browser reconnects with the original URL, so the header takes precedence.
-            From = lastEvent?.Position
-                ?? (exchange.Parameters.Find("from") is "now" ? null : exchange.Parameters.Count("from")),
+            From = lastEvent?.Position ?? exchange.Parameters.Count("from"),
             Tables = tables,
-            IncludeRows = exchange.Parameters.IsTrue("rows"),
+            IncludeRows = exchange.Parameters.Has("rows"),
             User = exchange.Caller.AccountName,
             AllowsMissingTables = lastEvent is not null,
         };
@@ -127,6 +122,8 @@ internal sealed class ChangesApi(
         CancellationToken cancellation
     )
     {
+        ValueEncoding encoding =
+            exchange.Parameters.Find("typing") == "rqlite" ? ValueEncoding.Dialect : ValueEncoding.Lossless;
         await using ChangeSubscription subscription = database.Subscribe(options);
         IReadOnlyList<RowChange> first;
         try
@@ -158,7 +155,7 @@ internal sealed class ChangesApi(
         exchange.SetHeader("X-Accel-Buffering", "no");
         var writer = new ChangeWriter(
             isEventStream,
-            exchange.Parameters.Find("typing") == "rqlite" ? ValueEncoding.Dialect : ValueEncoding.Lossless,
+            encoding,
             options.IncludeRows,
             lastEvent ?? new ChangeEventId(subscription.Start ?? 0)
         );

@@ -524,7 +524,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
 
     private static long BudgetOf(RequestContext exchange, long defaultBudget)
     {
-        if (!exchange.Parameters.Has("step_budget"))
+        if (exchange.Parameters.FindIfDeclared("step_budget") is null)
         {
             return defaultBudget;
         }
@@ -548,7 +548,12 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     {
         if (exchange.Request.Method != HttpMethods.Post)
         {
-            return exchange.Parameters.Find("q") is { } sql ? [new SqlStatement(SqlTextCheck.WithoutZeros(sql))] : [];
+            return exchange.Parameters.Find("q") switch
+            {
+                null => [],
+                "" => throw new RequestRefusedException("query parameter not set"),
+                var sql => [new SqlStatement(SqlTextCheck.WithoutZeros(sql))],
+            };
         }
 
         return await ReadStatementsAsync(exchange, mayBeText: true);

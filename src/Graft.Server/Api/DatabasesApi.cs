@@ -23,8 +23,10 @@ internal sealed class DatabasesApi(ClusterView cluster, CancellationToken closin
             {
                 NeedsToChange = RequiredPermission.Administrator,
                 Get = ListAsync,
+                GetOptions = RouteOptions.ListDatabases,
                 Post = CreateAsync,
                 Delete = DropAsync,
+                DeleteOptions = RouteOptions.DropDatabase,
             },
             new Route(Namespaces, RequiredPermission.Administrator, IsPrefix: true)
             {
@@ -229,7 +231,7 @@ internal sealed class DatabasesApi(ClusterView cluster, CancellationToken closin
             : DropAsync(
                 exchange,
                 new DatabaseSelector(name, id is null ? null : DatabaseSelector.ParseId(id)),
-                exchange.Parameters.IsTrue("force")
+                exchange.Parameters.Has("force")
             );
     }
 

@@ -56,7 +56,7 @@ internal sealed class FileApi(
     {
         QueryParameters parameters = exchange.Parameters;
         bool isLocal = parameters.Has("noleader");
-        bool isText = "sql".Equals(parameters.Find("fmt"), StringComparison.OrdinalIgnoreCase);
+        bool isText = parameters.Find("fmt") == "sql";
         if (isText && parameters.Has("vacuum"))
         {
             throw new RequestRefusedException(StatusCodes.Status500InternalServerError, "invalid backup format");
@@ -157,7 +157,15 @@ internal sealed class FileApi(
             return;
         }
 
-        await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
+        if (exchange.Parameters.Has("noleader"))
+        {
+            await SettleAsync(exchange);
+        }
+        else
+        {
+            await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
+        }
+
         CheckRestore(exchange);
         cluster.SetIndex(exchange, cluster.Group.Applied);
         cluster.SetServedBy(exchange);
@@ -169,12 +177,13 @@ internal sealed class FileApi(
     // as if it were complete. A finished restore stays finished, so the result also holds for a later copy.
     private bool CheckRestore(RequestContext exchange)
     {
+        bool acceptsPartial = exchange.Parameters.Has("partial");
         if (database.Machine?.State is not { IsRestoring: true, Name: var name })
         {
             return false;
         }
 
-        if (!exchange.Parameters.Has("partial"))
+        if (!acceptsPartial)
         {
             throw new RequestRefusedException(
                 StatusCodes.Status409Conflict,
@@ -407,7 +416,7 @@ internal sealed class FileApi(
         exchange.Response.StatusCode = written.Answer.Refusal is null
             ? StatusCodes.Status200OK
             : StatusCodes.Status400BadRequest;
-        AnswerForm form = exchange.FormOf(isOfQuery: false);
+        var form = new AnswerForm { IsPretty = exchange.Parameters.Has("pretty") };
         await HttpText.WriteJsonAsync(exchange.Http, output =>
             new AnswerWriter(output, form).WriteError(
                 written.Answer.Refusal?.Message,

@@ -25,8 +25,8 @@ internal sealed class KeyClaims(ClusterView cluster, ISqlDatabase database)
         route is { Keys: KeyHandling.Claimed, PostReads: false }
             ? route with
             {
-                Post = Protect(route.Post, route.HasDryRun),
-                Delete = Protect(route.Delete, hasDryRun: false),
+                Post = Protect(route.Post),
+                Delete = Protect(route.Delete),
             }
             : route;
 
@@ -78,18 +78,18 @@ internal sealed class KeyClaims(ClusterView cluster, ISqlDatabase database)
         return true;
     }
 
-    private Func<RequestContext, Task>? Protect(Func<RequestContext, Task>? handler, bool hasDryRun) =>
+    private Func<RequestContext, Task>? Protect(Func<RequestContext, Task>? handler) =>
         handler is null
             ? null
             : exchange =>
-                IdempotencyKey.IsIn(exchange) && !(hasDryRun && exchange.Parameters.Has("dry_run"))
+                IdempotencyKey.IsIn(exchange) && !exchange.Parameters.IsDryRun
                     ? RunOnceAsync(exchange, handler)
                     : handler(exchange);
 
     private async Task RunOnceAsync(RequestContext exchange, Func<RequestContext, Task> handler)
     {
         // Redirect first, because the client sends the same key to the leader.
-        if (!await cluster.TryRedirectAsync(exchange))
+        if (exchange.Parameters.FindIfDeclared("redirect") is null || !await cluster.TryRedirectAsync(exchange))
         {
             await ClaimAsync(exchange);
             await handler(exchange);

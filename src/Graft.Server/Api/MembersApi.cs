@@ -23,14 +23,8 @@ internal sealed class MembersApi(ClusterView cluster)
     /// </summary>
     internal async Task ClusterAsync(RequestContext exchange)
     {
-        string? scope = exchange.Parameters.Find("scope");
-        if (scope is not (null or "all"))
-        {
-            throw new RequestRefusedException("scope must be 'all' or omitted");
-        }
-
         HealthSample sample = await cluster.Node.Health.SampleAsync();
-        JsonObject all = _report.Of(sample, showsReports: scope is not null);
+        JsonObject all = _report.Of(sample, showsReports: exchange.Parameters.Has("scope"));
 
         // The status event omits this list, because the console displays the alarms.
         all["conditions"] = new JsonArray([

@@ -40,6 +40,8 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
     /// <inheritdoc cref="GraftGroup.ResolveAsync" path="/exception"/>
     internal async Task<WriteOutcome> ResolveAsync(RequestContext exchange, WriteId write, TimeSpan timeout)
     {
+        bool isCommitOnly = exchange.Parameters.FindIfDeclared(Failures.CommitOnly) is not null;
+
         // Check first, because the lookup would cancel a write that the session's owner has yet to send.
         Caller caller = exchange.Caller;
         if (caller.UserOfWrites is not null && !cluster.Group.Sessions.Origin.MayResolve(write.Session, caller.Name))
@@ -79,7 +81,7 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
             return WriteOutcome.Of(resolved.Index.Value, confirmed, hasResults: true);
         }
 
-        bool hasResults = resolved.HasResult && !exchange.Parameters.Has(Failures.CommitOnly);
+        bool hasResults = resolved.HasResult && !isCommitOnly;
         return WriteOutcome.Of(resolved.Index.Value, answer, hasResults);
     }
 

@@ -20,12 +20,14 @@ internal sealed class ScriptApi(
 {
     internal const string NotUnderRun = "a script can't run on all databases under graft run; use graft exec";
 
-    // Ignoring one of these would run the script where the caller didn't want it.
-    private static readonly string[] RefusedParameters = ["dry_run", "only", "except"];
-
     private readonly RequestAudit _audit = new(cluster.Node.Runtime.Events);
 
-    internal Route Route => new("/api/v1/databases/execute", RequiredPermission.Administrator) { Post = ExecuteAsync };
+    internal Route Route =>
+        new("/api/v1/databases/execute", RequiredPermission.Administrator)
+        {
+            Post = ExecuteAsync,
+            PostOptions = SqlRouteOptions.Script,
+        };
 
     // A script can be as large as any write, which is too large for a JSON tree.
     private static (SqlStatement Script, string[]? Only, string[] Except) Parse(ReadOnlyMemory<byte> body)
@@ -99,13 +101,6 @@ internal sealed class ScriptApi(
         {
             throw new RequestRefusedException(
                 "this endpoint covers all databases; select none, and use only or except"
-            );
-        }
-
-        if (Array.Find(RefusedParameters, exchange.Parameters.Has) is { } parameter)
-        {
-            throw new RequestRefusedException(
-                $"this endpoint has no parameter '{parameter}'; to limit the run, put only or except in the body"
             );
         }
 

@@ -82,7 +82,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         exchange => IsWithin(exchange) ? ExecuteAsync(exchange, isOfQuery) : standalone(exchange);
 
     /// <summary>Whether the request belongs to a transaction or begins one.</summary>
-    internal static bool IsWithin(RequestContext exchange) => exchange.Parameters.Find(Parameter) is not null;
+    internal static bool IsWithin(RequestContext exchange) => exchange.Parameters.FindIfDeclared(Parameter) is not null;
 
     private async Task ExecuteAsync(RequestContext exchange, bool isOfQuery)
     {
@@ -273,12 +273,12 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
             await claims.ClaimAsync(exchange);
         }
 
-        SetHeaders(
+        LogIndex reached =
             exchange.Parameters.Has(Commit) && answer.FirstFailure is null
                 ? await CommitAfterStatementsAsync(exchange, transaction, answer)
-                : transaction.BeganAt
-        );
-        var tail = new ResponseMetadata(exchange.Elapsed, null);
+                : transaction.BeganAt;
+        SetHeaders(reached);
+        var tail = new ResponseMetadata(exchange.Elapsed, exchange.Parameters.Has("raft_index") ? reached.Value : null);
         await exchange.RespondLargeAsync(output =>
             new AnswerWriter(output, form).Write(answer, request.Statements, request.AllOrNothing, tail)
         );

@@ -26,10 +26,23 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
                 Get = ListAsync,
                 Post = AddAsync,
                 Delete = RemoveAsync,
+                DeleteOptions = RouteOptions.Webhook,
             },
-            new Route($"{Path}/pause", RequiredPermission.Administrator) { Post = PauseAsync },
-            new Route($"{Path}/resume", RequiredPermission.Administrator) { Post = ResumeAsync },
-            new Route($"{Path}/rotate", RequiredPermission.Administrator) { Post = RotateAsync },
+            new Route($"{Path}/pause", RequiredPermission.Administrator)
+            {
+                Post = PauseAsync,
+                PostOptions = RouteOptions.Webhook,
+            },
+            new Route($"{Path}/resume", RequiredPermission.Administrator)
+            {
+                Post = ResumeAsync,
+                PostOptions = RouteOptions.ResumeWebhook,
+            },
+            new Route($"{Path}/rotate", RequiredPermission.Administrator)
+            {
+                Post = RotateAsync,
+                PostOptions = RouteOptions.Webhook,
+            },
         ];
 
     private static string NewSecret() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(SecretBytes));

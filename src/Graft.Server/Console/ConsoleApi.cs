@@ -23,11 +23,16 @@ internal static class ConsoleApi
                 Delete = login.EndAsync,
                 PostReads = true,
             },
-            new Route("/api/v1/login/challenge", RequiredPermission.Nothing) { Get = login.ChallengeAsync },
+            new Route("/api/v1/login/challenge", RequiredPermission.Nothing)
+            {
+                Get = login.ChallengeAsync,
+                GetOptions = RouteOptions.Challenge,
+            },
             new Route("/api/v1/login/link", RequiredPermission.Login) { Post = login.LinkAsync, PostReads = true },
             new Route("/api/v1/timeline", RequiredPermission.Login)
             {
                 Get = new TimelineApi(cluster, parts.Timeline).ListAsync,
+                GetOptions = RouteOptions.Timeline,
             },
             new Route("/api/v1/metrics/history", RequiredPermission.Login) { Get = history.ReadAsync },
         ];
@@ -47,12 +52,14 @@ internal static class ConsoleApi
             {
                 Selects = DatabaseSelection.Application,
                 Get = schema.ReadAsync,
+                GetOptions = SqlRouteOptions.Schema,
             },
             new Route("/api/v1/statements", RequiredPermission.ReadingAll)
             {
                 Keys = KeyHandling.Harmless,
                 NeedsToChange = RequiredPermission.Administrator,
                 Get = statements.ListAsync,
+                GetOptions = RouteOptions.Statements,
                 Delete = statements.ForgetAsync,
             },
             new Route("/api/v1/plan", RequiredPermission.Reading)

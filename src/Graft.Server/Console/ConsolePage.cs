@@ -81,7 +81,7 @@ internal sealed class ConsolePage(ConsoleFiles files)
             .. request
                 .Headers[DatabaseSelector.Header]
                 .Select(static each => Uri.UnescapeDataString(each ?? ""))
-                .Concat(QueryParameters.DatabaseKeys.SelectMany(key => request.Query[key]).OfType<string>())
+                .Concat(OptionTable.DatabaseKeys.SelectMany(key => request.Query[key]).OfType<string>())
                 .Distinct(GroupNames.Comparer),
         ];
 

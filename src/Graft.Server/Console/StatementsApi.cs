@@ -18,28 +18,32 @@ internal sealed class StatementsApi(ISqlDatabase database)
     {
         Func<SqlStatementCost, double> weight = exchange.Parameters.Find("order") switch
         {
-            null or "total" => static cost => cost.Total.TotalSeconds,
             "p99" => static cost => cost.Slow.TotalSeconds,
             "count" => static cost => cost.Count,
             "last" => static cost => cost.Last.Ticks,
-            _ => throw new RequestRefusedException("order must be total, p99, count or last"),
+            _ => static cost => cost.Total.TotalSeconds,
         };
         IEnumerable<SqlStatementCost> costs = (database.Machine?.ReadStatementCosts() ?? [])
             .OrderByDescending(weight)
             .Take((int)Math.Min(exchange.Parameters.Count("count") ?? CountDefault, int.MaxValue));
-        var response = new JsonObject
-        {
-            ["since"] = _since.ToString("O", CultureInfo.InvariantCulture),
-            ["statements"] = new JsonArray([.. costs.Select(static cost => (JsonNode)Describe(cost))]),
-        };
-        return exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
+        return RespondAsync(exchange, costs);
     }
 
     internal Task ForgetAsync(RequestContext exchange)
     {
         database.Machine?.ForgetStatementCosts();
         _since = TimeProvider.System.GetUtcNow();
-        return ListAsync(exchange);
+        return RespondAsync(exchange, []);
+    }
+
+    private Task RespondAsync(RequestContext exchange, IEnumerable<SqlStatementCost> costs)
+    {
+        var response = new JsonObject
+        {
+            ["since"] = _since.ToString("O", CultureInfo.InvariantCulture),
+            ["statements"] = new JsonArray([.. costs.Select(static cost => (JsonNode)Describe(cost))]),
+        };
+        return exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
     }
 
     private static JsonObject Describe(SqlStatementCost cost) =>

@@ -56,15 +56,9 @@ internal sealed class MetricsPage : IDisposable
         }
     }
 
-    /// <exception cref="RequestRefusedException">The parameter <c>databases</c> is invalid.</exception>
     internal Task WriteAsync(RequestContext exchange)
     {
-        bool isSummary = exchange.Parameters.Find("databases") switch
-        {
-            null or "each" => false,
-            "summary" => true,
-            _ => throw new RequestRefusedException("databases must be summary or each"),
-        };
+        bool isSummary = exchange.Parameters.Find("databases") == "summary";
         return HttpText.WriteAsync(exchange.Http, Render(isSummary), ContentType);
     }
 

@@ -72,6 +72,9 @@ internal sealed class ApiServices : IAsyncDisposable
 
     internal NamedServices Named { get; }
 
+    /// <summary>The routes of the node and of its default database, except the gRPC calls.</summary>
+    internal IReadOnlyList<Route> Routes { get; set; } = [];
+
     /// <summary>The services of all databases.</summary>
     internal IEnumerable<DatabaseServices> Databases => Named.All.Prepend(Default);
 

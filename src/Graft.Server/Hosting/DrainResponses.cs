@@ -22,7 +22,12 @@ internal static class DrainResponses
         return context.Request.Path == "/health"
             || (
                 context.Request.Path.StartsWithSegments("/readyz", StringComparison.Ordinal)
-                && !context.Request.Query.ContainsKey("noleader")
+                && !SkipsChecks(context.Request)
             );
     }
+
+    /// <summary>Returns whether a readiness probe has the option <c>noleader</c>.</summary>
+    internal static bool SkipsChecks(HttpRequest request) =>
+        QueryParameters.Parse(request.QueryString.Value, RouteOptions.Ready) is { Refusal: null } parameters
+        && parameters.Has("noleader");
 }

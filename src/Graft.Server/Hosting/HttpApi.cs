@@ -34,6 +34,7 @@ internal sealed class HttpApi : IAsyncDisposable
         _services = new ApiServices(options, cluster, database, alarms, logins, console.Timeline, parts, gate.Closing);
         gate.CountStreams = () => _services.ChangeSlots.Count;
         _routes = [.. _services.Default.Routes, .. RouteTable.ForNode(_services, console)];
+        _services.Routes = _routes;
         _resolver = new DatabaseResolver(_services, gate);
         cluster.Node.Runtime.Callbacks.ServeDatabases = new DatabasesApi(cluster, gate.Closing).ServeAsync;
         _names = cluster.Names;
@@ -107,7 +108,6 @@ internal sealed class HttpApi : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _services.DisposeAsync();
 
-    // Validates the parameters first, then the path, then the method, in the same order as rqlite.
     private async Task RouteAsync(HttpContext context, Activity? span)
     {
         if (context.Request.Method == HttpMethods.Options)
@@ -115,10 +115,6 @@ internal sealed class HttpApi : IAsyncDisposable
             return;
         }
 
-        using RequestContext exchange = _services.BeginRequest(
-            context,
-            QueryParameters.Parse(context.Request.QueryString.Value ?? "")
-        );
         string path = context.Request.Path.Value ?? "";
         Route? found = Array.Find(_routes, route => route.Matches(path))
             ?? (RpcApi.IsAt(path) ? _services.Default.Find(path) : null);
@@ -128,6 +124,18 @@ internal sealed class HttpApi : IAsyncDisposable
         }
 
         bool isSocket = context.WebSockets.IsWebSocketRequest;
+        OptionTable options = isSocket || found is null ? OptionTable.Default : found.OptionsOf(context.Request.Method);
+        using RequestContext exchange = _services.BeginRequest(
+            context,
+            QueryParameters.Parse(context.Request.QueryString.Value, options)
+        );
+
+        // A WebSocket has the same options on every path, so the error reveals nothing before the login.
+        if (isSocket && exchange.Parameters.Refusal is { } refusal)
+        {
+            throw refusal;
+        }
+
         if (!isSocket && _console is not null && ConsolePage.IsAt(path) && IsGet(context))
         {
             await _console.ServeAsync(context);
@@ -167,6 +175,13 @@ internal sealed class HttpApi : IAsyncDisposable
             {
                 return;
             }
+
+            // After the login, because the error shows that the route exists. A handler that demands the login itself
+            // gets the error from Admit.
+            if (exchange.Parameters.Refusal is { } refusal && found?.HandlerOf(context.Request.Method) is not null)
+            {
+                exchange.PendingRefusal = found.Authenticates ? refusal : throw refusal;
+            }
         }
         catch (OverloadedException) when (path == "/metrics" && IsGet(context) && _logins.Unavailable is { } state)
         {
@@ -190,7 +205,8 @@ internal sealed class HttpApi : IAsyncDisposable
         if (path is "/" && !HttpMethods.IsPost(context.Request.Method))
         {
             // As in rqlite's HTTP API. The query may select a database.
-            QueryString query = new QueryString("?pretty").Add(context.Request.QueryString);
+            QueryString query = context.Request.QueryString;
+            query = context.Request.Query.ContainsKey("pretty") ? query : new QueryString("?pretty").Add(query);
             context.Response.Redirect($"{context.Request.PathBase}/status{query}");
         }
         else if (found is null)
@@ -244,8 +260,7 @@ internal sealed class HttpApi : IAsyncDisposable
 
     // Within a transaction, a query may write.
     private static bool IsReading(RequestContext exchange, Route route) =>
-        !TransactionApi.IsWithin(exchange)
-        && (IsGet(exchange.Http) || route.PostReads || (route.HasDryRun && exchange.Parameters.Has("dry_run")));
+        !TransactionApi.IsWithin(exchange) && (IsGet(exchange.Http) || route.PostReads || exchange.Parameters.IsDryRun);
 
     private void EnforceReadOnlyConsole(RequestContext exchange, Route route)
     {

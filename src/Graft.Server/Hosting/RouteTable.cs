@@ -1,7 +1,7 @@
 namespace Graft.Server;
 
 /// <summary>Maps each path of the API to its handlers and to the permission that it requires.</summary>
-/// <remarks>Describe each route in <c>openapi.json</c>.</remarks>
+/// <remarks>Describe each route in <c>openapi.json</c>, and its options in an <see cref="OptionTable"/>.</remarks>
 internal static class RouteTable
 {
     /// <summary>Creates the routes that belong to no database.</summary>
@@ -12,11 +12,16 @@ internal static class RouteTable
         var members = new MembersApi(cluster);
         Route[] routes =
         [
-            new Route("/readyz", RequiredPermission.Nothing, IsPrefix: true) { Get = administration.ReadyAsync },
+            new Route("/readyz", RequiredPermission.Nothing, IsPrefix: true)
+            {
+                Get = administration.ReadyAsync,
+                GetOptions = RouteOptions.Ready,
+            },
             new Route("/livez", RequiredPermission.Nothing) { Get = administration.LiveAsync },
             new Route("/remove", RequiredPermission.Administrator, IsPrefix: true)
             {
                 Delete = administration.RemoveAsync,
+                DeleteOptions = RouteOptions.Remove,
             },
             new Route("/metrics", RequiredPermission.Login)
             {
@@ -25,14 +30,24 @@ internal static class RouteTable
                     await cluster.Node.Health.RefreshAsync();
                     await node.Metrics.WriteAsync(exchange);
                 },
+                GetOptions = RouteOptions.Metrics,
             },
-            new Route("/api/v1/cluster", RequiredPermission.Login) { Get = members.ClusterAsync },
+            new Route("/api/v1/cluster", RequiredPermission.Login)
+            {
+                Get = members.ClusterAsync,
+                GetOptions = RouteOptions.Cluster,
+            },
             new Route("/api/v1/members", RequiredPermission.Administrator)
             {
                 Post = members.ChangeAsync,
-                HasDryRun = true,
+                PostOptions = RouteOptions.Planned,
             },
-            new Route("/api/v1/events", RequiredPermission.Login) { Get = node.Events.ServeAsync, IsStream = true },
+            new Route("/api/v1/events", RequiredPermission.Login)
+            {
+                Get = node.Events.ServeAsync,
+                GetOptions = RouteOptions.Events,
+                IsStream = true,
+            },
             .. new DatabasesApi(cluster, node.Closing).Routes,
             new ScriptApi(
                 cluster,
@@ -98,13 +113,16 @@ internal static class RouteTable
                 Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Application,
                 Post = transactions.Within(data.ExecuteAsync),
+                PostOptions = SqlRouteOptions.Execute,
             },
             new Route("/db/query", RequiredPermission.Reading, IsPrefix: true)
             {
                 Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Application,
                 Get = transactions.Within(data.QueryAsync, isOfQuery: true),
+                GetOptions = SqlRouteOptions.QueryInUrl,
                 Post = transactions.Within(data.QueryAsync, isOfQuery: true),
+                PostOptions = SqlRouteOptions.Query,
                 PostReads = true,
             },
             new Route("/db/request", RequiredPermission.Login, IsPrefix: true)
@@ -112,23 +130,28 @@ internal static class RouteTable
                 Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Application,
                 Post = transactions.Within(data.RequestAsync),
+                PostOptions = SqlRouteOptions.Request,
             },
             new Route("/db/load", RequiredPermission.Everything, IsPrefix: true)
             {
                 Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Own,
                 Post = files.LoadAsync,
+                PostOptions = SqlRouteOptions.Load,
             },
             new Route("/db/sql", RequiredPermission.Login, IsPrefix: true)
             {
                 Keys = KeyHandling.Harmless,
                 Get = RewriteApi.RespondAsync,
+                GetOptions = SqlRouteOptions.RewriteInUrl,
                 Post = RewriteApi.RespondAsync,
+                PostOptions = SqlRouteOptions.Rewrite,
             },
             new Route("/db/backup", RequiredPermission.ReadingAll, IsPrefix: true)
             {
                 Selects = DatabaseSelection.ApplicationOrOwn,
                 Get = files.BackupAsync,
+                GetOptions = RouteOptions.Backup,
                 IsBackup = true,
                 IsStream = true,
             },
@@ -137,20 +160,32 @@ internal static class RouteTable
                 Keys = KeyHandling.ByHandler,
                 Selects = DatabaseSelection.Own,
                 Post = files.BootAsync,
+                PostOptions = SqlRouteOptions.Boot,
             },
-            new Route("/status", RequiredPermission.Login, IsPrefix: true) { Get = administration.StatusAsync },
-            new Route("/nodes", RequiredPermission.Login, IsPrefix: true) { Get = administration.NodesAsync },
+            new Route("/status", RequiredPermission.Login, IsPrefix: true)
+            {
+                Get = administration.StatusAsync,
+                GetOptions = RouteOptions.Status,
+            },
+            new Route("/nodes", RequiredPermission.Login, IsPrefix: true)
+            {
+                Get = administration.NodesAsync,
+                GetOptions = RouteOptions.Nodes,
+            },
             new Route("/leader", RequiredPermission.Login)
             {
                 Keys = KeyHandling.Harmless,
                 NeedsToChange = RequiredPermission.Administrator,
                 Get = administration.LeaderAsync,
+                GetOptions = RouteOptions.Leader,
                 Post = administration.StepDownAsync,
+                PostOptions = RouteOptions.StepDown,
             },
             new Route("/snapshot", RequiredPermission.Administrator)
             {
                 Keys = KeyHandling.Harmless,
                 Post = administration.SnapshotAsync,
+                PostOptions = RouteOptions.Snapshot,
             },
             new Route("/reap", RequiredPermission.Administrator)
             {
@@ -178,7 +213,7 @@ internal static class RouteTable
             {
                 Keys = KeyHandling.Harmless,
                 Post = new LeaderApi(cluster).TransferAsync,
-                HasDryRun = true,
+                PostOptions = RouteOptions.Transfer,
             },
             new Route("/api/v1/snapshots", RequiredPermission.Login)
             {
@@ -191,44 +226,52 @@ internal static class RouteTable
             {
                 Selects = DatabaseSelection.Own,
                 Get = services.Changes.ServeAsync,
+                GetOptions = RouteOptions.Changes,
                 IsStream = true,
             },
             new Route("/api/v1/sessions", RequiredPermission.Writing)
             {
                 Keys = KeyHandling.Harmless,
                 Post = administration.OpenSessionAsync,
+                PostOptions = RouteOptions.OpenSession,
             },
             new Route("/api/v1/transactions", RequiredPermission.Login)
             {
                 Keys = KeyHandling.Harmless,
                 Selects = DatabaseSelection.Application,
                 Post = transactions.BeginAsync,
+                PostOptions = SqlRouteOptions.Begin,
                 Delete = transactions.RollBackAsync,
+                DeleteOptions = SqlRouteOptions.End,
             },
             new Route("/api/v1/transactions/commit", RequiredPermission.Login)
             {
                 Keys = KeyHandling.ByHandler,
                 Post = transactions.CommitAsync,
+                PostOptions = SqlRouteOptions.End,
             },
             new Route("/api/v1/outcome", RequiredPermission.Writing)
             {
                 Get = new OutcomeApi(services.Cluster, services.Database).RespondAsync,
+                GetOptions = SqlRouteOptions.Outcome,
             },
             new ActivityApi(cluster, database).Route,
             new Route("/api/v1/queue", RequiredPermission.Everything) { Get = administration.QueueAsync },
             new Route("/api/v1/openapi.json", RequiredPermission.Login)
             {
-                Get = static exchange => OpenApiDocument.ServeAsync(exchange.Http),
+                Get = exchange => OpenApiDocument.ServeAsync(exchange.Http, node.Routes),
             },
             new Route("/api/v1/load", RequiredPermission.Login) { Get = files.ProgressAsync },
             new Route("/api/v1/log", RequiredPermission.Administrator)
             {
                 Get = new LogApi(cluster, database).ListAsync,
+                GetOptions = RouteOptions.Log,
             },
             new Route("/api/v1/backups", RequiredPermission.ReadingAll)
             {
                 Keys = KeyHandling.Harmless,
                 Post = files.ConfirmBackupAsync,
+                PostOptions = RouteOptions.ConfirmBackup,
             },
             new Route(
                 "/api/v1/archive",
@@ -236,23 +279,27 @@ internal static class RouteTable
             )
             {
                 Get = new ArchiveApi(cluster, cluster.Archive).ShowAsync,
+                GetOptions = RouteOptions.Archive,
             },
             new Route("/api/v1/archive/search", RequiredPermission.Administrator)
             {
                 Selects = DatabaseSelection.Own,
                 Post = archiveSearch.SearchAsync,
+                PostOptions = RouteOptions.ArchiveSearch,
                 PostReads = true,
             },
             new Route("/api/v1/archive/undo-plan", RequiredPermission.Administrator)
             {
                 Selects = DatabaseSelection.Own,
                 Post = archiveSearch.PlanUndoAsync,
+                PostOptions = RouteOptions.ArchiveSearch,
                 PostReads = true,
             },
             new Route("/api/v1/archive/snapshots", RequiredPermission.Administrator)
             {
                 Keys = KeyHandling.Harmless,
                 Post = new ArchiveApi(cluster, cluster.Archive).SendSnapshotAsync,
+                PostOptions = RouteOptions.ArchiveSnapshot,
             },
             new Route("/api/v1/settings", RequiredPermission.Administrator)
             {
@@ -263,19 +310,21 @@ internal static class RouteTable
             {
                 Keys = KeyHandling.Harmless,
                 Post = new ReplicationApi(database).ChangeAsync,
-                HasDryRun = true,
+                PostOptions = RouteOptions.Planned,
             },
             new Route("/api/v1/users", RequiredPermission.Administrator)
             {
                 Get = accounts.ListUsersAsync,
                 Post = accounts.PutUserAsync,
                 Delete = accounts.RemoveUserAsync,
+                DeleteOptions = RouteOptions.RemoveUser,
             },
             new Route("/api/v1/tokens", RequiredPermission.Administrator)
             {
                 Get = accounts.ListTokensAsync,
                 Post = accounts.AddTokenAsync,
                 Delete = accounts.RevokeTokenAsync,
+                DeleteOptions = RouteOptions.RevokeToken,
             },
         ];
     }

@@ -77,18 +77,17 @@ internal static class StartupResponses
 
     private static TimeSpan TimeoutOf(HttpRequest request, TimeSpan defaultTimeout)
     {
-        try
+        var parameters = QueryParameters.Parse(request.QueryString.Value, OptionTable.Default);
+        if (!parameters.Has("timeout") && request.Query.ContainsKey("timeout"))
         {
-            TimeSpan timeout = RpcApi.IsAt(request.Path.Value ?? "")
-                ? RpcCall.TimeoutOf(request)
-                : QueryParameters.Parse(request.QueryString.Value ?? "").Duration("timeout");
-            return timeout > TimeSpan.Zero ? timeout : defaultTimeout;
-        }
-        catch (RequestRefusedException)
-        {
-            // The request would fail in any case.
+            // The value is invalid, so the request would fail in any case.
             return TimeSpan.Zero;
         }
+
+        TimeSpan timeout = RpcApi.IsAt(request.Path.Value ?? "")
+            ? RpcCall.TimeoutOf(request)
+            : parameters.Duration("timeout");
+        return timeout > TimeSpan.Zero ? timeout : defaultTimeout;
     }
 
     /// <summary>Responds to a request.</summary>
@@ -103,7 +102,7 @@ internal static class StartupResponses
             : isGet && path == "/livez" ? HttpText.WriteAsync(context, "ok")
             : isGet
             && path.StartsWith("/readyz", StringComparison.Ordinal)
-            && context.Request.Query.ContainsKey("noleader")
+            && DrainResponses.SkipsChecks(context.Request)
                 ? HttpText.WriteAsync(context, "[+]node ok")
             : isGet && path == "/status" ? HttpText.WriteAsync(context, Status, "application/json; charset=utf-8")
             : Failures.RejectAsync(

@@ -33,6 +33,7 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
             {
                 Selects = DatabaseSelection.ApplicationOrOwn,
                 Get = files.DumpAsync,
+                GetOptions = RouteOptions.Dump,
                 IsBackup = true,
                 IsStream = true,
             },

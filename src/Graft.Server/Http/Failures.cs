@@ -186,7 +186,7 @@ internal static class Failures
             : Describe(unknown.Write)
                 + (unknown.IsCommitOnly ? $"&{CommitOnly}" : "")
                 + AnswerForm
-                    .Of(QueryParameters.Parse(request.QueryString.Value ?? ""), isOfQuery: false)
+                    .Of(QueryParameters.Parse(request.QueryString.Value, SqlRouteOptions.Outcome), isOfQuery: false)
                     .ToParameters();
 
     /// <summary>Formats a write id as query parameters for <c>/api/v1/outcome</c>.</summary>

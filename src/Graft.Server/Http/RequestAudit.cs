@@ -17,7 +17,7 @@ internal sealed class RequestAudit(NodeEvents? events)
                         or RequiredPermission.Everything
             )
                 && !route.PostReads
-                && !(route.HasDryRun && exchange.Parameters.Has("dry_run"))
+                && !exchange.Parameters.IsDryRun
             : route.IsBackup && exchange.Request.Method is "GET";
 
     /// <summary>Runs the request, and logs its outcome.</summary>

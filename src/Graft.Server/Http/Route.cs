@@ -24,10 +24,13 @@ internal sealed record Route(string Path, RequiredPermission Needs, bool IsPrefi
     /// <summary>Whether <see cref="Post"/> changes neither data nor cluster state.</summary>
     internal bool PostReads { get; init; }
 
-    /// <summary>Whether <see cref="Post"/> changes nothing when given the <c>dry_run</c> parameter.</summary>
-    internal bool HasDryRun { get; init; }
-
     internal Func<RequestContext, Task>? Delete { get; init; }
+
+    internal OptionTable GetOptions { get; init; } = OptionTable.Default;
+
+    internal OptionTable PostOptions { get; init; } = OptionTable.Default;
+
+    internal OptionTable DeleteOptions { get; init; } = OptionTable.Default;
 
     /// <summary>Whether changes are audited even though ordinary users may request them.</summary>
     internal bool AuditsAllUsers { get; init; }
@@ -61,6 +64,12 @@ internal sealed record Route(string Path, RequiredPermission Needs, bool IsPrefi
 
     internal RequiredPermission NeedsOf(string method) =>
         method == HttpMethods.Get || method == HttpMethods.Head ? Needs : NeedsToChange ?? Needs;
+
+    /// <summary>Returns the options that a method accepts. A request with any other option is refused.</summary>
+    internal OptionTable OptionsOf(string method) =>
+        method == HttpMethods.Post ? PostOptions
+        : method == HttpMethods.Delete ? DeleteOptions
+        : GetOptions;
 
     /// <summary>
     /// Returns the handler for a method. <c>HEAD</c> uses the <c>GET</c> handler, and the web server sends only the

@@ -1,167 +1,174 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.Unicode;
 using Graft.Sqlite;
 
 namespace Graft.Server;
 
-/// <summary>A request's query string parameters.</summary>
+/// <summary>A request's query string, parsed with the <see cref="OptionTable"/> of its route.</summary>
 /// <remarks>
-/// Keys are case-sensitive. A flag is set if present, whatever its value. For a repeated key, the first value wins.
-/// The parameter <c>database</c> has several spellings, because ignoring one would select the default database.
+/// Parsing records the first error in <see cref="Refusal"/> and continues, because the valid options select the
+/// database that authenticates the caller, and the error would show a stranger that the route exists. Reading an option
+/// that the table lacks is a bug, and throws <see cref="InvalidOperationException"/>.
 /// </remarks>
 internal sealed class QueryParameters
 {
-    private static readonly string[] Durations =
-    [
-        "timeout",
-        "freshness",
-        "db_timeout",
-        "linearizable_timeout",
-        "time_limit",
-    ];
-    private static readonly string[] Integers = ["retries", "trailing_logs"];
-    private static readonly string[] Counts = ["step_budget", "max_rows", "max_bytes", "from", "count", "before"];
-
     private static readonly TimeSpan DurationMax = TimeSpan.FromDays(30);
 
-    private readonly Dictionary<string, string> _values = new(StringComparer.Ordinal);
-    private List<string>? _databases;
+    private readonly OptionTable _table;
+    private readonly string?[] _values;
+    private Dictionary<int, List<string>>? _lists;
+    private ulong _read;
 
-    private QueryParameters() { }
+    private QueryParameters(OptionTable table, bool isEmpty) =>
+        (_table, _values) = (table, isEmpty ? [] : new string?[table.Options.Length]);
 
-    /// <summary>The spellings of <c>database</c>. The console uses "db", and libSQL's term is "namespace".</summary>
-    internal static string[] DatabaseKeys { get; } = [DatabaseSelector.Parameter, "db", "namespace"];
+    /// <summary>The first error in the query string. No handler may run unless this is null.</summary>
+    internal RequestRefusedException? Refusal { get; private set; }
 
     /// <summary>All values of the parameter <c>database</c>, in any of its spellings.</summary>
-    internal IReadOnlyList<string> Databases => _databases ?? (IReadOnlyList<string>)[];
+    internal IReadOnlyList<string> Databases => All(DatabaseSelector.Parameter);
+
+    /// <summary>Whether the route has the option <c>dry_run</c>, and the request uses it.</summary>
+    internal bool IsDryRun => FindIfDeclared("dry_run") is not null;
+
+    /// <summary>The options read so far. Tests use this to find an option that a handler ignores.</summary>
+    internal IEnumerable<QueryOption> Read => _table.Options.Where((_, position) => (_read & (1UL << position)) != 0);
 
     /// <summary>Parses a query string, with or without the leading question mark.</summary>
-    /// <exception cref="RequestRefusedException">A parameter has an invalid value.</exception>
-    internal static QueryParameters Parse(string query)
+    internal static QueryParameters Parse(string? query, OptionTable table)
     {
-        var parameters = new QueryParameters();
-        foreach (string part in query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries))
+        ReadOnlySpan<char> text = query.AsSpan().TrimStart('?');
+        var parameters = new QueryParameters(table, text.IsEmpty);
+        foreach (Range part in text.Split('&'))
         {
-            if (part.Contains(';', StringComparison.Ordinal))
+            if (!text[part].IsEmpty)
             {
-                throw new RequestRefusedException("invalid semicolon separator in query");
+                parameters.Add(text[part]);
             }
-
-            int equals = part.IndexOf('=', StringComparison.Ordinal);
-            string key = Unescape(equals < 0 ? part : part[..equals]);
-            string value = equals < 0 ? "" : Unescape(part[(equals + 1)..]);
-            if (DatabaseKeys.Contains(key, StringComparer.OrdinalIgnoreCase))
-            {
-                key = DatabaseSelector.Parameter;
-                (parameters._databases ??= []).Add(value);
-            }
-
-            parameters._values.TryAdd(key, value);
         }
 
-        parameters.Check();
+        parameters.CheckRules();
         return parameters;
     }
 
-    internal bool Has(string name) => _values.ContainsKey(name);
+    internal static long? ParseCount(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long count) ? count : null;
+
+    /// <summary>Returns whether a flag is on, or whether another option is present.</summary>
+    internal bool Has(string name) => Find(name) is not null;
+
+    /// <summary>Returns an option's normalized value, or null if the option is absent or off.</summary>
+    internal string? Find(string name) => ValueAt(Use(name));
+
+    /// <summary>Like <see cref="Find"/>, for code that also runs on routes without the option.</summary>
+    internal string? FindIfDeclared(string name) => _table.PositionOf(name) < 0 ? null : Find(name);
+
+    /// <summary>Returns all values of an <see cref="OptionKind.List"/>.</summary>
+    internal IReadOnlyList<string> All(string name)
+    {
+        int position = Use(name);
+        return _lists?.GetValueOrDefault(position) ?? (IReadOnlyList<string>)[];
+    }
 
     /// <summary>Returns the time for which a write asks to keep other writes waiting; zero if absent.</summary>
     /// <exception cref="RequestRefusedException">The value is invalid.</exception>
     internal TimeSpan TimeLimit() =>
         !Has("time_limit") ? TimeSpan.Zero
-        : Has("step_budget") ? throw new RequestRefusedException("use either time_limit or step_budget, not both")
+        : FindIfDeclared("step_budget") is not null
+            ? throw new RequestRefusedException("use either time_limit or step_budget, not both")
         : Duration("time_limit") is var limit && limit > TimeSpan.Zero && limit <= WriteAllowance.TimeMax ? limit
         : throw new RequestRefusedException("time_limit must be positive and at most 1h");
 
-    /// <summary>Returns a parameter's value, or null if it is absent.</summary>
-    internal string? Find(string name) => _values.GetValueOrDefault(name);
-
-    /// <summary>
-    /// Returns a duration, capped at one month to stay within timer limits, or the default if it is absent. The value
-    /// was validated during parsing.
-    /// </summary>
-    internal TimeSpan Duration(string name, TimeSpan otherwise = default) =>
-        !_values.TryGetValue(name, out string? text) || !GoDuration.TryParse(text, out TimeSpan duration) ? otherwise
+    /// <summary>Returns a duration, capped at one month to stay within timer limits, or zero if it is absent.</summary>
+    internal TimeSpan Duration(string name) =>
+        Find(name) is not { } text || !GoDuration.TryParse(text, out TimeSpan duration) ? TimeSpan.Zero
         : duration < DurationMax ? duration
         : DurationMax;
 
-    /// <summary>Returns a non-negative count, or null if it is absent.</summary>
-    /// <exception cref="RequestRefusedException">The value isn't a count.</exception>
-    internal long? Count(string name) =>
-        !_values.TryGetValue(name, out string? text) ? null
-        : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long count) ? count
-        : throw new RequestRefusedException($"{name} is not a valid integer");
+    /// <summary>Returns a count, or null if it is absent or is the position <c>now</c>.</summary>
+    internal long? Count(string name) => Find(name) is { } text ? ParseCount(text) : null;
 
     /// <summary>Returns the index that a read must include, or null if there is none.</summary>
-    /// <exception cref="RequestRefusedException">The value is invalid.</exception>
-    internal DatabaseIndex? MinIndex() =>
-        Find("min_index") is { } text
-            ? DatabaseIndex.Parse(text) ?? throw new RequestRefusedException("min_index is not a valid integer")
-            : null;
+    internal DatabaseIndex? MinIndex() => FindIfDeclared("min_index") is { } text ? DatabaseIndex.Parse(text) : null;
 
-    /// <summary>Returns a Boolean parameter, which is true without a value and false if it is absent.</summary>
-    /// <exception cref="RequestRefusedException">The value isn't a Boolean.</exception>
-    internal bool IsTrue(string name) =>
-        Find(name)?.ToUpperInvariant() switch
-        {
-            "" or "TRUE" or "1" => true,
-            null or "FALSE" or "0" => false,
-            _ => throw new RequestRefusedException($"{name} must be true or false"),
-        };
-
-    private void Check()
+    private int Use(string name)
     {
-        if (Has("freshness_strict") && !Has("freshness"))
+        int position = _table.PositionOf(name);
+        if (position < 0)
         {
-            throw new RequestRefusedException("freshness_strict requires freshness");
+            throw new InvalidOperationException($"The route reads the option '{name}', which its table lacks.");
         }
 
-        foreach (string name in Durations)
+        _read |= 1UL << position;
+        return position;
+    }
+
+    private string? ValueAt(int position) =>
+        position < 0 || position >= _values.Length ? null
+        : _values[position] == QueryOption.Off && _table.Options[position].Kind == OptionKind.Flag ? null
+        : _values[position];
+
+    private void Add(ReadOnlySpan<char> part)
+    {
+        if (part.Contains(';'))
         {
-            if (_values.TryGetValue(name, out string? text) && !GoDuration.TryParse(text, out _))
-            {
-                throw new RequestRefusedException($"{name} is not a valid duration");
-            }
+            Refusal ??= new("invalid semicolon separator in query");
+            return;
         }
 
-        foreach (string name in Integers)
+        int equals = part.IndexOf('=');
+        if (
+            Unescape((equals < 0 ? part : part[..equals]).ToString()) is not { } name
+            || Unescape(equals < 0 ? "" : part[(equals + 1)..].ToString()) is not { } text
+        )
         {
-            if (
-                _values.TryGetValue(name, out string? text)
-                && !long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _)
-            )
-            {
-                throw new RequestRefusedException($"{name} is not a valid integer");
-            }
+            return;
         }
 
-        _ = MinIndex();
-        foreach (string name in Counts)
+        int position = _table.Recognize(name);
+        if (position < 0)
         {
-            // Only the routes of row changes accept from=now. The others reject it when they read the count.
-            if ((name, Find(name)) is not ("from", "now"))
-            {
-                _ = Count(name);
-            }
+            Refusal ??= new(_table.DescribeUnknown(name));
+            return;
         }
 
-        if (Find("q") is "")
+        QueryOption option = _table.Options[position];
+        if (option.Normalize(text) is not { } value)
         {
-            throw new RequestRefusedException("query parameter not set");
+            Refusal ??= new(option.DescribeInvalid(text));
+            return;
         }
 
-        if (Find("typing") is { } typing && typing is not ("lossless" or "rqlite"))
+        _values[position] ??= value;
+        if (option.Kind == OptionKind.List)
         {
-            throw new RequestRefusedException("typing must be rqlite or lossless");
+            (CollectionsMarshal.GetValueRefOrAddDefault(_lists ??= [], position, out _) ??= []).Add(value);
         }
-
-        if (Find("format") is { } format && format is not ("json" or "ndjson"))
+        else if (_values[position] != value)
         {
-            throw new RequestRefusedException("format must be json or ndjson");
+            Refusal ??= new($"{option.Name} is repeated with different values; send it once");
         }
     }
 
-    private static string Unescape(string text)
+    private void CheckRules()
+    {
+        for (int i = 0; i < _values.Length; i++)
+        {
+            if (
+                ValueAt(i) is not null
+                && _table.Options[i].Rule is { } rule
+                && !rule.Allows(ValueAt(_table.PositionOf(rule.Other)))
+            )
+            {
+                Refusal ??= new($"{_table.Options[i].Name} {rule.Text.Replace("`", "", StringComparison.Ordinal)}");
+            }
+        }
+    }
+
+    // Returns null after an error.
+    private string? Unescape(string text)
     {
         if (!text.AsSpan().ContainsAny('%', '+'))
         {
@@ -190,11 +197,18 @@ internal sealed class QueryParameters
             )
             {
                 string escape = Encoding.UTF8.GetString(source.AsSpan(i, Math.Min(3, source.Length - i)));
-                throw new RequestRefusedException($"invalid URL escape \"{escape}\"");
+                Refusal ??= new($"invalid URL escape \"{escape}\"");
+                return null;
             }
 
             bytes[length++] = value;
             i += 2;
+        }
+
+        if (!Utf8.IsValid(bytes.AsSpan(0, length)))
+        {
+            Refusal ??= new("the query string contains escapes that aren't valid UTF-8");
+            return null;
         }
 
         return Encoding.UTF8.GetString(bytes.AsSpan(0, length));

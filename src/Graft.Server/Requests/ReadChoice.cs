@@ -30,7 +30,7 @@ internal readonly record struct ReadChoice(ReadConsistency Consistency, LogIndex
                 );
         }
 
-        string? level = parameters.Find("level")?.ToLowerInvariant();
+        string? level = parameters.Find("level");
         LogIndex? after = index?.Index;
         TimeSpan freshness = parameters.Duration("freshness");
 

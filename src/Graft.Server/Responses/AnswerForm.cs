@@ -27,11 +27,15 @@ internal sealed record AnswerForm
     /// <summary>Whether the values of date columns are converted; see <see cref="RenderedTime"/>.</summary>
     internal bool ConvertsDates { get; init; }
 
+    /// <summary>Whether a failed statement also has rqlite's <c>error_v2</c>, which some clients check alone.</summary>
+    internal bool HasErrorCodes { get; init; }
+
     /// <summary>Returns the query parameters that select this format of results, each after an ampersand.</summary>
     internal string ToParameters() =>
         (IsAssociative ? "&associative" : "")
         + (IsQualified ? "&qualify_columns" : "")
         + (IsOfEachStatement ? "&all_results" : "")
+        + (HasErrorCodes ? "&errors=v2" : "")
         + (Typing == ValueEncoding.Lossless ? "&typing=lossless" : "")
         + (ConvertsDates ? "&typing=rqlite" : "")
         + (Typing == ValueEncoding.BlobArray ? "&blob_array" : "");
@@ -44,6 +48,7 @@ internal sealed record AnswerForm
             IsAssociative = parameters.Has("associative"),
             IsQualified = parameters.Has("qualify_columns"),
             IsOfEachStatement = parameters.Has("all_results"),
+            HasErrorCodes = parameters.Find("errors") == "v2",
             Typing =
                 parameters.Find("typing") == "lossless" ? ValueEncoding.Lossless
                 : parameters.Has("blob_array") ? ValueEncoding.BlobArray

@@ -193,6 +193,11 @@ internal sealed class AnswerWriter
             case SqlFailure failure:
                 _json.Name("error");
                 _json.Text(failure.Message);
+                if (_form.HasErrorCodes)
+                {
+                    WriteErrorCodes(failure);
+                }
+
                 if (failure.RowCountMismatch is { } mismatch)
                 {
                     _json.Name("expected_rows");
@@ -230,6 +235,22 @@ internal sealed class AnswerWriter
 
         WriteRolledBack(_json, result.IsRolledBack);
         WriteTime(elapsed);
+        _json.EndObject();
+    }
+
+    private void WriteErrorCodes(SqlFailure failure)
+    {
+        _json.Name("error_v2");
+        _json.BeginObject();
+        _json.Name("message");
+        _json.Text(failure.Message);
+        _json.Name("sqlite");
+        _json.BeginObject();
+        _json.Name("code");
+        _json.Number((long)(failure.Code & 0xFF));
+        _json.Name("extended_code");
+        _json.Number((long)failure.Code);
+        _json.EndObject();
         _json.EndObject();
     }
 

@@ -83,7 +83,14 @@ internal sealed class RpcApi(
         string? key = request.Idempotent
             ? null
             : string.Create(CultureInfo.InvariantCulture, $"{request.Session}/{request.Number}");
-        (ulong index, ByteString answer) = await RunAsync(exchange, data.ExecuteAsync, request.Command.Memory, "", key);
+        (ulong index, ByteString answer) = await RunAsync(
+            exchange,
+            data.ExecuteAsync,
+            SqlRouteOptions.Execute,
+            request.Command.Memory,
+            "",
+            key
+        );
         return new V1.WriteResponse { Index = index, Answer = answer };
     }
 
@@ -101,7 +108,7 @@ internal sealed class RpcApi(
             var body = new MeteredBuffer();
             if (outcome.Answer is { } answer)
             {
-                AnswerForm form = exchange.FormOf(isOfQuery: false);
+                var form = new AnswerForm { ConvertsDates = cluster.Options.RqliteTyping };
                 new AnswerWriter(body, form).Write(answer, statements: null, isAllOrNothing: false);
             }
 
@@ -144,6 +151,7 @@ internal sealed class RpcApi(
         (ulong index, ByteString answer) = await RunAsync(
             exchange,
             data.QueryAsync,
+            SqlRouteOptions.Query,
             request.Query.Memory,
             level,
             key: null
@@ -199,6 +207,7 @@ internal sealed class RpcApi(
     private async Task<(ulong Index, ByteString Answer)> RunAsync(
         RequestContext exchange,
         Func<RequestContext, Task> serve,
+        OptionTable options,
         ReadOnlyMemory<byte> body,
         string parameters,
         string? key
@@ -215,7 +224,8 @@ internal sealed class RpcApi(
             timeout < 1
                 ? parameters
                 : string.Create(CultureInfo.InvariantCulture, $"{parameters}&timeout={timeout:0}ms");
-        RequestContext inner = begin(context, QueryParameters.Parse(limited));
+        QueryParameters parsed = QueryParameters.Parse(limited, options);
+        RequestContext inner = parsed.Refusal is { } refusal ? throw refusal : begin(context, parsed);
         inner.Call = (exchange, body);
 
         // The response stays in memory until the client has read it, so release the memory reservation only then.

@@ -47,31 +47,11 @@ internal sealed class GraftSectionValidator(IConfiguration section) : IValidateO
     private static string? Find(IConfigurationSection child, IReadOnlyList<string> names) =>
         names.FirstOrDefault(name => string.Equals(name, child.Key, StringComparison.OrdinalIgnoreCase));
 
-    private static string DescribeUnknown(IConfigurationSection child, IReadOnlyList<string> names)
-    {
-        string nearest = names.MinBy(name => Distance(name, child.Key))!;
-        return $"{child.Path} is not a valid node option. "
-            + (
-                Distance(nearest, child.Key) <= 3
-                    ? $"Did you mean {nearest}?"
-                    : $"Valid options are {string.Join(", ", names.Order(StringComparer.Ordinal))}."
-            );
-    }
-
-    // Case-insensitive Levenshtein distance.
-    private static int Distance(string left, string right)
-    {
-        int[] row = [.. Enumerable.Range(0, right.Length + 1)];
-        for (int i = 1; i <= left.Length; i++)
-        {
-            (int diagonal, row[0]) = (row[0], i);
-            for (int j = 1; j <= right.Length; j++)
-            {
-                bool same = char.ToUpperInvariant(left[i - 1]) == char.ToUpperInvariant(right[j - 1]);
-                (diagonal, row[j]) = (row[j], same ? diagonal : 1 + Math.Min(diagonal, Math.Min(row[j], row[j - 1])));
-            }
-        }
-
-        return row[^1];
-    }
+    private static string DescribeUnknown(IConfigurationSection child, IReadOnlyList<string> names) =>
+        $"{child.Path} is not a valid node option. "
+        + (
+            Suggestions.For(child.Key, names) is [var nearest, ..]
+                ? $"Did you mean {nearest}?"
+                : $"Valid options are {string.Join(", ", names.Order(StringComparer.Ordinal))}."
+        );
 }

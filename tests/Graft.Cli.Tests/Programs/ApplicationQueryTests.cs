@@ -234,7 +234,9 @@ public sealed class ApplicationQueryTests
         foreach (Route route in node.Server.Routes.Concat(node.Server.Calls))
         {
             string body = route.Path == "/api/v1/plan" ? """{"sql":"SELECT 1"}""" : """["SELECT 1"]""";
-            foreach (string more in (string[])["", "&tx=n1-1", "&queue", "&fmt=sql", "&compress", "&format=ndjson"])
+            OptionTable options = route.OptionsOf(route.Post is null ? "GET" : "POST");
+            string[] variants = ["", "&tx=n1-1", "&queue", "&fmt=sql", "&compress", "&format=ndjson"];
+            foreach (string more in variants.Where(each => QueryParameters.Parse(each, options).Refusal is null))
             {
                 string path = $"{route.Path}?database=other{more}";
                 Assert.Matches(Refused, await node.SendAsync(path, route.Post is null ? null : body) + path);

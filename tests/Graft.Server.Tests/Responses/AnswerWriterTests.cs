@@ -294,11 +294,10 @@ public sealed class AnswerWriterTests
     )
     {
         var output = new ArrayBufferWriter<byte>();
-        new AnswerWriter(output, AnswerForm.Of(QueryParameters.Parse(parameters), isOfQuery)).Write(
-            answer,
-            texts,
-            isAllOrNothing
-        );
+        new AnswerWriter(
+            output,
+            AnswerForm.Of(QueryParameters.Parse(parameters, SqlRouteOptions.Request), isOfQuery)
+        ).Write(answer, texts, isAllOrNothing);
         return Encoding.UTF8.GetString(output.WrittenSpan);
     }
 }

@@ -156,7 +156,10 @@ public sealed class DataApiTests : IAsyncLifetime
     [Theory]
     [InlineData("/db/query", """200 {"results":[]}""")]
     [InlineData("/db/query?q=", "400 query parameter not set")]
-    [InlineData("/db/query?q=SELECT+x&timeout=soon", "400 timeout is not a valid duration")]
+    [InlineData(
+        "/db/query?q=SELECT+x&timeout=soon",
+        "400 timeout is not a valid duration; use a positive number with a unit, such as 5s"
+    )]
     [InlineData("/db/query?q=SELECT+x&max_rows=0", "400 max_rows must be between 1 and 2147483647")]
     [InlineData(
         "/db/query?q=INSERT+x",
@@ -479,7 +482,7 @@ public sealed class DataApiTests : IAsyncLifetime
         string opened = await _server.Client.PostAsync("/api/v1/sessions");
         string session = System.Text.Json.JsonElement.Parse(opened[4..]).GetProperty("session").GetString()!;
 
-        foreach (string query in (string[])[$"session={session}", $"session={session}&number=0", "sequence=0", ""])
+        foreach (string query in (string[])[$"session={session}", "sequence=0", ""])
         {
             Assert.StartsWith(
                 "400 specify entry=",
@@ -503,7 +506,6 @@ public sealed class DataApiTests : IAsyncLifetime
 
     [Theory]
     [InlineData("0s")]
-    [InlineData("soon")]
     [InlineData("8761h")]
     public async Task An_invalid_session_lifetime_is_rejected(string lifetime) =>
         Assert.StartsWith(

@@ -93,6 +93,7 @@ public sealed class ForeignWorkTests(TenantServer server) : IClassFixture<Tenant
             (string method, Route route) in RoutesOf(target, isRoot).Where(static each => !each.Route.IsClusterWide)
         )
         {
+            string query = route.OptionsOf(method).PositionOf("tx") < 0 ? "" : $"?tx={work.Transaction}";
             bool refuses = true;
             foreach (
                 string body in work
@@ -100,11 +101,7 @@ public sealed class ForeignWorkTests(TenantServer server) : IClassFixture<Tenant
                     .Distinct(StringComparer.Ordinal)
             )
             {
-                string response = await server.AskAsync(
-                    $"{method} /dev/{target}{route.Path}?tx={work.Transaction}",
-                    token,
-                    body
-                );
+                string response = await server.AskAsync($"{method} /dev/{target}{route.Path}{query}", token, body);
                 Assert.DoesNotMatch($"row of {owner}", response);
                 refuses &= response.StartsWith("410", StringComparison.Ordinal);
             }
@@ -112,7 +109,7 @@ public sealed class ForeignWorkTests(TenantServer server) : IClassFixture<Tenant
             refusing.AddRange(refuses ? [$"{method} {route.Path}"] : []);
         }
 
-        // The other routes have no transactions, and ignore the name.
+        // The other routes have no transactions.
         Assert.Equal(
             [
                 "POST /db/execute",

@@ -194,7 +194,7 @@ public sealed class MembersApiTests
             Assert.NotEmpty(node.GetProperty("error").GetString()!);
         });
         Assert.True(nodes[c.Server.Node.Id.ToString()].GetProperty("reachable").GetBoolean());
-        Assert.Equal("400 scope must be 'all' or omitted", await c.Client.GetAsync("/api/v1/cluster?scope=some"));
+        Assert.Equal("400 scope must be all or omitted", await c.Client.GetAsync("/api/v1/cluster?scope=some"));
     }
 
     private static async Task<Dictionary<string, JsonElement>> AskAllAsync(TestServer server) =>

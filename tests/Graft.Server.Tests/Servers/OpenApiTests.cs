@@ -45,7 +45,8 @@ public sealed class OpenApiTests(SecuredServer cluster) : IClassFixture<SecuredS
                 string all = path switch
                 {
                     "/api/v1/cluster" => $"{path}?scope=all",
-                    "/db/query" or "/db/sql" => $"{path}?q=SELECT+1&timings&raft_index",
+                    "/db/query" => $"{path}?q=SELECT+1&timings&raft_index",
+                    "/db/sql" => $"{path}?q=SELECT+1&timings",
                     _ => path,
                 };
                 Compare(document, schema, await AskAsync(HttpMethod.Get, all), all, wrong);

@@ -42,7 +42,8 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
         foreach ((string body, string options, string outcome) in writes)
         {
             (string id, JsonNode original) = await WriteAsync(server, body, options);
-            JsonNode resolved = await ResolveAsync(server, $"{id}&{options}");
+            AnswerForm form = AnswerForm.Of(QueryParameters.Parse(options, SqlRouteOptions.Execute), isOfQuery: false);
+            JsonNode resolved = await ResolveAsync(server, id + form.ToParameters());
 
             Assert.Equal(outcome, (string?)resolved["outcome"]);
             Assert.Equal(original["results"]!.ToJsonString(), resolved["results"]!.ToJsonString());

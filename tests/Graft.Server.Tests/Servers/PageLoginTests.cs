@@ -223,7 +223,8 @@ public sealed class PageLoginTests(SecuredServer cluster) : IClassFixture<Secure
         Assert.StartsWith("403 ", await AskAsync("/db/execute", Console), StringComparison.Ordinal);
         Assert.StartsWith("403 ", await AskAsync("/api/v1/snapshots", Console), StringComparison.Ordinal);
         Assert.StartsWith("403 ", await AskAsync("/db/query?tx=begin&commit", Console), StringComparison.Ordinal);
-        Assert.StartsWith("403 ", await AskAsync("/db/execute?dry_run", Console), StringComparison.Ordinal);
+        Assert.StartsWith("400 ", await AskAsync("/db/execute?dry_run", Console), StringComparison.Ordinal);
+        Assert.StartsWith("403 ", await AskAsync("/api/v1/leader?dry_run=false", Console), StringComparison.Ordinal);
         Assert.StartsWith("200 ", await AskAsync("/db/query", Console), StringComparison.Ordinal);
         Assert.StartsWith("200 ", await AskAsync("/db/execute"), StringComparison.Ordinal);
     }

@@ -14,7 +14,7 @@ public sealed class RequestContextTests
         var answers = new MemoryBudget(1000, ofOneLeast: 1000);
         var exchange = new RequestContext(
             new DefaultHttpContext(),
-            QueryParameters.Parse(""),
+            QueryParameters.Parse("", OptionTable.Default),
             new ServerOptions(),
             new MemoryBudget(1000),
             answers,

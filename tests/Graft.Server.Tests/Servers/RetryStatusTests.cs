@@ -27,7 +27,7 @@ public sealed class RetryStatusTests
         var budget = new MemoryBudget(1 << 20);
         using var exchange = new RequestContext(
             context,
-            QueryParameters.Parse(""),
+            QueryParameters.Parse("", SqlRouteOptions.Load),
             new ServerOptions(),
             budget,
             budget,

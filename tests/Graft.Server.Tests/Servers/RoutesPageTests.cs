@@ -9,14 +9,15 @@ namespace Graft.Server.Tests;
 /// Regenerate the page with <c>GRAFT_REWRITE=1 ./test --filter-class '*RoutesPageTests'</c>, then review the diff.
 /// Each tag becomes a section. Descriptions are Markdown, and their links are relative to the page.
 /// </remarks>
-public sealed class RoutesPageTests
+public sealed class RoutesPageTests(SecuredServer cluster) : IClassFixture<SecuredServer>
 {
     private const int Columns = 120;
 
     private readonly string[] _headerStarts = ["SetHeader(\"X-Graft-", "Header = \"X-Graft-"];
 
     private readonly JsonNode _document = OpenApiDocument.Parse(
-        File.ReadAllText(Path.Combine(SourceTree.Root, "src", "Graft.Server", "Api", "openapi.json"))
+        File.ReadAllText(Path.Combine(SourceTree.Root, "src", "Graft.Server", "Api", "openapi.json")),
+        cluster.First.Server.Routes
     );
 
     /// <summary>The first route under which each shared option appeared.</summary>
@@ -36,7 +37,8 @@ public sealed class RoutesPageTests
             "This page lists the routes of a Graft server, with their options and permissions. The "
                 + "[HTTP API guide](../server/http-api.md) explains requests, values and retries. The page is "
                 + "generated from [an OpenAPI document](../../src/Graft.Server/Api/openapi.json), which also has the "
-                + "response fields. Every node returns that document from `GET /api/v1/openapi.json`.",
+                + "response fields. Every node returns that document, with the options, from "
+                + "`GET /api/v1/openapi.json`.",
             "The permissions on this page apply only when authentication is enabled. \"Any user\" means any "
                 + "authenticated user.",
             .. _document["tags"]!.AsArray().SelectMany(tag => Section(tag!)),
@@ -93,6 +95,12 @@ public sealed class RoutesPageTests
         return lines.Length == 0 ? [] : [string.Join('\n', [$"| {heading} | Description |", "|---|---|", .. lines])];
     }
 
+    private static (string Name, string? Text) RowOf(JsonNode option) =>
+        (
+            option["example"] is { } example ? $"`{option["name"]}={example}`" : $"`{option["name"]}`",
+            (string?)option["description"]
+        );
+
     // Breaks a paragraph or a list item at spaces, except inside a link or a code span.
     private static string Wrap(string line)
     {
@@ -136,6 +144,12 @@ public sealed class RoutesPageTests
         [
             $"## {tag["name"]}",
             $"{tag["description"]}",
+            .. (string?)tag["name"] == "Options"
+                ? Table(
+                    "Option",
+                    OptionTable.Common.Select(each => RowOf(_document["components"]!["parameters"]![each.Name]!))
+                )
+                : [],
             .. Operations
                 .Where(each => each.Tag == (string?)tag["name"])
                 .GroupBy(static each => (string?)each.Json["summary"], StringComparer.Ordinal)
@@ -167,27 +181,32 @@ public sealed class RoutesPageTests
         ];
     }
 
-    // Lists shared options that were explained earlier by name only.
+    // Omits the options of every route, and lists those that were explained earlier by name only.
     private IEnumerable<string> Options(Operation operation)
     {
         List<(string Name, string? Text)> rows = [];
         List<(string Name, string Route)> again = [];
         foreach (JsonNode? parameter in operation.Json["parameters"]?.AsArray() ?? [])
         {
-            JsonNode option = Resolve(parameter)!;
-            if ((string?)option["in"] != "query")
+            if ((string?)parameter!["in"] != "query")
             {
                 continue;
             }
 
-            if ((string?)parameter!["$ref"] is { } shared && !_explained.TryAdd(shared, operation.Name))
+            (string Name, string? Text) row = RowOf(parameter);
+            int same = rows.FindIndex(each => each.Text == row.Text);
+            if (!_explained.TryAdd($"{row}", operation.Name))
             {
-                again.Add(($"`{option["name"]}`", _explained[shared]));
-                continue;
+                again.Add(($"`{parameter["name"]}`", _explained[$"{row}"]));
             }
-
-            string name = option["example"] is { } example ? $"`{option["name"]}={example}`" : $"`{option["name"]}`";
-            rows.Add((name, (string?)option["description"]));
+            else if (same >= 0)
+            {
+                rows[same] = ($"{rows[same].Name}, {row.Name}", row.Text);
+            }
+            else
+            {
+                rows.Add(row);
+            }
         }
 
         rows.AddRange(

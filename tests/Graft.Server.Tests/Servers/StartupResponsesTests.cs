@@ -62,7 +62,7 @@ public sealed class StartupResponsesTests
         var budget = new MemoryBudget(1 << 20);
         using var exchange = new RequestContext(
             context,
-            QueryParameters.Parse("?timeout=20s"),
+            QueryParameters.Parse("?timeout=20s", OptionTable.Default),
             options,
             budget,
             budget,

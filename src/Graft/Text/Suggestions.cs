@@ -1,4 +1,4 @@
-namespace Graft.Cli;
+namespace Graft;
 
 /// <summary>Computes "did you mean" suggestions.</summary>
 internal static class Suggestions
@@ -24,7 +24,7 @@ internal static class Suggestions
         ];
 
     // The edit distance, counting insertions, deletions, substitutions and adjacent transpositions.
-    internal static int DistanceOf(string first, string second)
+    private static int DistanceOf(string first, string second)
     {
         int[,] cost = new int[first.Length + 1, second.Length + 1];
         for (int i = 0; i <= first.Length; i++)
@@ -37,12 +37,11 @@ internal static class Suggestions
                     continue;
                 }
 
-                bool isEqual = char.ToLowerInvariant(first[i - 1]) == char.ToLowerInvariant(second[j - 1]);
                 cost[i, j] = Math.Min(
                     Math.Min(cost[i - 1, j], cost[i, j - 1]) + 1,
-                    cost[i - 1, j - 1] + (isEqual ? 0 : 1)
+                    cost[i - 1, j - 1] + (Matches(i - 1, j - 1) ? 0 : 1)
                 );
-                if (i > 1 && j > 1 && first[i - 1] == second[j - 2] && first[i - 2] == second[j - 1])
+                if (i > 1 && j > 1 && Matches(i - 1, j - 2) && Matches(i - 2, j - 1))
                 {
                     cost[i, j] = Math.Min(cost[i, j], cost[i - 2, j - 2] + 1);
                 }
@@ -50,5 +49,7 @@ internal static class Suggestions
         }
 
         return cost[first.Length, second.Length];
+
+        bool Matches(int i, int j) => char.ToLowerInvariant(first[i]) == char.ToLowerInvariant(second[j]);
     }
 }
