@@ -93,13 +93,13 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
         }
         catch (InsufficientMemoryException)
         {
-            // An idle node's caches also occupy the heap, so waiting frees no more than about half of it.
-            long needed = heldBytes + bytes;
-            throw needed > heapBytes / 2
+            // Requests may fill the heap to 70%, but the caches of an idle node with a small budget take up to 30%.
+            (long needed, long limit) = (heldBytes + bytes, heapBytes / 100 * 40);
+            throw needed > limit
                 ? new RejectedException(
                     RejectReason.TooLarge,
                     $"{Refusal}; split it into smaller requests, or give the node more memory (--memory). It needs "
-                        + $"at least {needed >> 20} MiB, and the limit is about {heapBytes >> 21} MiB"
+                        + $"at least {needed >> 20} MiB, and the limit is about {limit >> 20} MiB"
                 )
                 : new OverloadedException($"{Refusal}; retry when fewer large requests are running", RetryAfter);
         }
