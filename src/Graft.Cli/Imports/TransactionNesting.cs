@@ -2,20 +2,15 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>
-/// Tracks the open transaction and savepoints of a SQL file, as SQLite would (https://sqlite.org/lang_savepoint.html).
-/// </summary>
+/// <summary>Validates the transaction statements of a SQL file, and tracks where its open transaction begins.</summary>
 internal sealed class TransactionNesting
 {
-    private readonly List<string> _savepoints = [];
-
-    // Whether SAVEPOINT began the transaction. Releasing that savepoint commits.
-    private bool _isOfSavepoint;
+    private readonly TransactionTracker _tracker = new();
 
     /// <summary>The line on which the open transaction begins, or zero outside a transaction.</summary>
     internal long Line { get; private set; }
 
-    internal bool IsOpen => Line > 0;
+    internal bool IsOpen => _tracker.IsOpen;
 
     /// <summary>Whether the file has turned foreign keys off. SQLite ignores that pragma in a transaction.</summary>
     internal bool AreKeysOff { get; private set; }
@@ -36,32 +31,18 @@ internal sealed class TransactionNesting
                     line,
                     $"cannot start a transaction within a transaction; the one on line {Words.Number(Line)} never ends"
                 );
-            case StatementKind.Begin:
-                (Line, _isOfSavepoint) = (line, false);
-                break;
             case StatementKind.Commit or StatementKind.Rollback when !IsOpen:
                 throw Invalid(
                     line,
                     $"{statement.Keyword} has no matching BEGIN; check whether the start of the file is missing"
                 );
-            case StatementKind.Commit or StatementKind.Rollback:
-                Line = 0;
-                _savepoints.Clear();
-                break;
-            case StatementKind.Savepoint:
-                (Line, _isOfSavepoint) = IsOpen ? (Line, _isOfSavepoint) : (line, true);
-                _savepoints.Add(NameText.Fold(statement.Name));
-                break;
-            case StatementKind.Release or StatementKind.RollbackTo:
-                int at = _savepoints.LastIndexOf(NameText.Fold(statement.Name));
-                int kept =
-                    at < 0 ? throw Invalid(line, $"no such savepoint: {statement.Name}")
-                    : statement.Kind == StatementKind.Release ? at
-                    : at + 1;
-                _savepoints.RemoveRange(kept, _savepoints.Count - kept);
-                Line = kept == 0 && _isOfSavepoint ? 0 : Line;
-                break;
+            case StatementKind.Release or StatementKind.RollbackTo when !_tracker.HasSavepoint(statement.Name):
+                throw Invalid(line, $"no such savepoint: {statement.Name}");
         }
+
+        long start = IsOpen ? Line : line;
+        _tracker.Apply(statement.Kind, statement.Name);
+        Line = IsOpen ? start : 0;
     }
 
     private static FormatException Invalid(long line, string reason) => new($"line {Words.Number(line)}: {reason}");

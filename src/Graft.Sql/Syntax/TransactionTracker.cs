@@ -12,6 +12,9 @@ internal sealed class TransactionTracker
     private readonly Dictionary<string, int> _counts = new(StringComparer.Ordinal);
     private bool _hasBegin;
 
+    /// <summary>Whether a transaction is open.</summary>
+    internal bool IsOpen => _hasBegin || Depth > 0;
+
     /// <summary>The number of open savepoints.</summary>
     internal int Depth => _savepoints.Count;
 
@@ -31,7 +34,7 @@ internal sealed class TransactionTracker
             tracker.Apply(IsBegin(info) ? StatementKind.Begin : info.Kind, info.Name);
         }
 
-        return tracker._hasBegin || tracker.Depth > 0;
+        return tracker.IsOpen;
     }
 
     /// <summary>False if no statement of a text is meant to begin a transaction. Doesn't parse the text.</summary>
@@ -44,6 +47,9 @@ internal sealed class TransactionTracker
     /// </summary>
     internal static bool IsBegin(StatementInfo info) =>
         info is { Keyword: "BEGIN" or "START" } or { Keyword: "SAVEPOINT", Kind: StatementKind.Malformed };
+
+    /// <summary>Whether a savepoint of this name is open.</summary>
+    internal bool HasSavepoint(string name) => _counts.GetValueOrDefault(NameText.Fold(name)) > 0;
 
     /// <summary>Whether the <c>RELEASE</c> of a savepoint commits the transaction.</summary>
     internal bool IsCommittedByRelease(string name) =>
@@ -64,9 +70,8 @@ internal sealed class TransactionTracker
                 _savepoints.Add(name = NameText.Fold(name));
                 _counts[name] = _counts.GetValueOrDefault(name) + 1;
                 break;
-            case StatementKind.Release
-            or StatementKind.RollbackTo when _counts.GetValueOrDefault(name = NameText.Fold(name)) > 0:
-                Truncate(_savepoints.LastIndexOf(name) + (kind == StatementKind.RollbackTo ? 1 : 0));
+            case StatementKind.Release or StatementKind.RollbackTo when HasSavepoint(name):
+                Truncate(_savepoints.LastIndexOf(NameText.Fold(name)) + (kind == StatementKind.RollbackTo ? 1 : 0));
                 break;
         }
     }
