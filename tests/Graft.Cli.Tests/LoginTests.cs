@@ -19,6 +19,8 @@ public sealed class LoginTests : IDisposable
     [InlineData("--user ada requires a password", "status", "--user", "ada")]
     [InlineData("--key requires --cert", "status", "--key", "x.key")]
     [InlineData("unknown permission 'wirte'", "user", "add", "ada", "wirte")]
+    [InlineData("contains a comma", "user", "add", "ada", "read:t,write:t")]
+    [InlineData("contains a comma", "user", "add", "ada", "read:t,", "write:t")]
     [InlineData("without colons", "user", "add", "a:b")]
     [InlineData("a new password is required", "user", "add", "ada")]
     [InlineData("--expires: expected a duration such as 12h or 30d", "token", "create", "ada", "--expires", "soon")]

@@ -313,12 +313,27 @@ internal static class UserVerb
             );
 
     private static AccountRights Changed(AccountRights rights, IEnumerable<string> permissions, bool isGranted) =>
-        permissions.Aggregate(rights, (current, permission) =>
-            current.Change(permission, isGranted)
+        permissions.Aggregate(rights, (current, permission) => Changed(current, permission, isGranted));
+
+    private static AccountRights Changed(AccountRights rights, string permission, bool isGranted)
+    {
+        // The rest of a list would become part of a table's name. An existing permission can always be revoked.
+        if (
+            permission.Contains(',', StringComparison.Ordinal)
+            && !rights.Names.Contains(NameText.Fold(permission), StringComparer.Ordinal)
+        )
+        {
+            throw Failure.Usage(
+                $"the permission '{permission}' contains a comma; separate permissions with spaces, as in "
+                    + "read:orders write:orders"
+            );
+        }
+
+        return rights.Change(permission, isGranted)
             ?? throw Failure.Usage(
                 $"unknown permission '{permission}'; expected admin, backup, read, write, read:TABLE or write:TABLE"
-            )
-        );
+            );
+    }
 
     private static Verifier NewPassword(Invocation run, Option<string?> file, string user)
     {
