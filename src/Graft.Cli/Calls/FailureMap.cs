@@ -234,7 +234,7 @@ internal static class FailureMap
     internal static Failure OfSql(SqlFailure failure, string sql, Outcome outcome) =>
         new(NodeErrorText.IsMissingPermission(failure) ? FailureCode.Auth : FailureCode.Sql, failure.Message)
         {
-            Facts = SqlExcerpt.Of(sql, failure.Message),
+            Facts = SqlExcerpt.Of(sql[SqlScript.StartOf(sql)..], failure.Message),
             Hints = DatabaseStatements.HintsFor(sql),
             Outcome = outcome,
         };

@@ -36,6 +36,20 @@ internal static class SqlScript
         text.AsSpan().TrimStart() is var start
         && (start.IsEmpty || (!char.IsAsciiLetter(start[0]) && FirstWord(text).Length == 0));
 
+    /// <summary>Returns the offset at which the first statement begins, after whitespace and comments.</summary>
+    internal static int StartOf(string text)
+    {
+        if (text.AsSpan().TrimStart() is [var first, ..] rest && char.IsAsciiLetter(first))
+        {
+            return text.Length - rest.Length;
+        }
+
+        byte[] sql = Encoding.UTF8.GetBytes(text);
+        var tokens = new SqlCursor(sql);
+        tokens.NextStatement();
+        return Encoding.UTF8.GetCharCount(sql.AsSpan(0, tokens.Start));
+    }
+
     /// <summary>Whether the SQL ends inside a block comment.</summary>
     internal static bool EndsInComment(string text)
     {

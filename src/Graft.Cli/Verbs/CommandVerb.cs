@@ -13,7 +13,9 @@ internal static class CommandVerb
         var all = new ScriptOnAll();
         var continueOnError = new Option<bool>("--continue-on-error")
         {
-            Description = "Continue after a statement fails. By default, either all statements are applied or none is",
+            Description =
+                "Continue after a statement fails outside a transaction. By default, either all statements are "
+                + "applied or none is",
         };
         var resolve = new Option<string?>("--resolve")
         {
@@ -114,7 +116,7 @@ internal static class CommandVerb
             {
                 string sql = failure.Item >= 0 ? statements[failure.Item].Sql : "";
                 return isAtomic
-                    ? FailureMap.OfSql(failure, sql, Outcome.NotApplied)
+                    ? FailureMap.OfSql(failure, FindFailed(sql, response), Outcome.NotApplied)
                     : FailureMap.OfStatements(response, failure, sql, mayUseFail);
             });
         });
@@ -143,6 +145,12 @@ internal static class CommandVerb
                 + $"committed at index {Words.Number(index)}, {elapsed.TotalMilliseconds:0.0} ms"
         );
     }
+
+    // Each statement up to the failed one has a result. The check of deferred foreign keys follows the last statement.
+    private static string FindFailed(string script, SqlAnswer response) =>
+        response is { Refusal: null, Results: [.., SqlFailure] results }
+            ? SqlScript.Split(script).ElementAtOrDefault(results.Count - 1) ?? script
+            : script;
 
     private static Task<WriteResult> SendAsync(
         Invocation run,
