@@ -19,7 +19,8 @@ internal static class ParseFailure
         }
 
         // Help and version requests succeed even if the rest of the command line is invalid.
-        if (parsed.Errors.Count == 0 || parsed.Action is not ParseErrorAction)
+        string? stray = FindFlagAsArgument(typed, parsed);
+        if (stray is null && (parsed.Errors.Count == 0 || parsed.Action is not ParseErrorAction))
         {
             return null;
         }
@@ -29,9 +30,10 @@ internal static class ParseFailure
         string help = HelpOn(parsed.CommandResult);
 
         // The parser treats an unknown flag as an argument, and then reports the next argument as the extra one.
-        string? unknown = parsed
-            .Tokens.FirstOrDefault(token => token.Type == TokenType.Argument && LooksLikeFlag(token.Value))
-            ?.Value
+        string? unknown = stray
+            ?? parsed
+                .Tokens.FirstOrDefault(token => token.Type == TokenType.Argument && LooksLikeFlag(token.Value))
+                ?.Value
             ?? (parsed.UnmatchedTokens is [string first, ..] ? first : null);
         if (unknown is null)
         {
@@ -117,7 +119,30 @@ internal static class ParseFailure
         text.StartsWith('-')
         && text.TrimStart('-') is { Length: > 0 } name
         && char.IsAsciiLetter(name[0])
-        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '=' or ':' or '.');
+        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '=' or ':' or '.');
+
+    // The parser accepts an unknown flag without an error if the command has room for another argument, so a misspelled
+    // --dry-run would run the command. Three commands take the words of other commands.
+    private static string? FindFlagAsArgument(IReadOnlyList<string> typed, ParseResult parsed)
+    {
+        Command command = parsed.CommandResult.Command;
+        if (
+            parsed.Errors.Count > 0
+            || parsed.Action != command.Action
+            || command.Name is VerbNames.Run or "exec" or "help"
+        )
+        {
+            return null;
+        }
+
+        IEnumerable<string> flags =
+            from argument in command.Arguments
+            from token in parsed.GetResult(argument)?.Tokens ?? []
+            where LooksLikeFlag(token.Value)
+            where token.Value[1] == '-' || !argument.Arity.Equals(ArgumentArity.ExactlyOne)
+            select token.Value;
+        return flags.FirstOrDefault(typed.TakeWhile(static word => word != "--").Contains);
+    }
 
     /// <summary>Returns the full name of a command, including its parent commands.</summary>
     internal static string PathOf(CommandResult result) =>

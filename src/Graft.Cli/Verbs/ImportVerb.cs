@@ -168,6 +168,13 @@ internal static class ImportVerb
             );
         }
 
+        if (format == ImportFormat.Sql && run.Typed.GetValue(Table) is { } extra)
+        {
+            throw Failure.Usage(
+                $"unexpected argument '{extra}'; a SQL file needs no table, and each file needs its own import"
+            );
+        }
+
         long skip = Count(run, Skip, "the number of rows already imported");
         using TextSource source = TextSource.Open(
             path,
