@@ -44,7 +44,7 @@ internal static class SqlFile
 
     private static ImportStep? Read(string statement, DumpCounters counters, ref long line)
     {
-        long begins = line + statement.TakeWhile(char.IsWhiteSpace).Count(static each => each == '\n');
+        long begins = line + statement.AsSpan(0, SqlScript.StartOf(statement)).Count('\n');
         line += statement.AsSpan().Count('\n');
         if (statement.Contains('\0', StringComparison.Ordinal))
         {
@@ -59,8 +59,9 @@ internal static class SqlFile
             statement = Encoding.UTF8.GetString(rewritten);
         }
 
-        return SqlScript.IsEmpty(statement)
+        string sql = statement.AsSpan(SqlScript.StartOf(statement)).Trim().ToString();
+        return sql.Length == 0
             ? null
-            : new ImportStep(begins, new SqlStatement(statement.Trim()), Encoding.UTF8.GetByteCount(statement) + 8);
+            : new ImportStep(begins, new SqlStatement(sql), Encoding.UTF8.GetByteCount(statement) + 8);
     }
 }

@@ -12,8 +12,9 @@ internal sealed class SqlPlan
 {
     internal const string SplitFlag = "--split-transactions";
 
-    // The largest transaction that a batch carries. A response has room for the results of about 80,000 inserts.
-    private const int JoinedStepsMax = 50_000;
+    // The largest transaction that a request carries. A session keeps 256 KiB of results, or those of about 20,000
+    // inserts. With more, a request that has to be resent would have an unknown outcome.
+    private const int JoinedStepsMax = 15_000;
     private const int JoinedBytesMax = 16 << 20;
 
     // An export of Cloudflare D1 and Python's iterdump begin with these statements. Both may fill a table before they
@@ -25,8 +26,8 @@ internal sealed class SqlPlan
     private readonly bool _splitsAny;
     private readonly TransactionNesting _nesting = new();
 
-    // The position of the first step of each transaction that the batches split.
-    private readonly HashSet<long> _split = [];
+    // For each transaction that the batches split, the positions of its first step and its last PRAGMA writable_schema.
+    private readonly Dictionary<long, long> _split = [];
     private readonly List<ImportStep> _head = [];
 
     private (long Start, long Bytes, TransactionContent Content) _transaction = (0, 0, new());
@@ -34,6 +35,7 @@ internal sealed class SqlPlan
     private long _bytes;
     private long _textBytes;
     private long _splittableCount;
+    private long _lastSchemaPragma = -1;
     private bool _hasReferences;
     private bool _changesExisting;
     private bool _hasTemporary;
@@ -107,6 +109,7 @@ internal sealed class SqlPlan
     internal IEnumerable<ImportStep> ReadSteps(TextSource source)
     {
         var nesting = new TransactionNesting();
+        var virtualTables = new VirtualTableDeferral();
         long position = 0;
         long? start = null;
         foreach (ImportStep step in SqlFile.ReadAll(source, new DumpCounters()))
@@ -116,10 +119,11 @@ internal sealed class SqlPlan
             start = nesting.IsOpen ? start ?? position : null;
             if (IsStep(info))
             {
-                yield return step with
+                bool defers = start is { } first && position <= _split.GetValueOrDefault(first, -1);
+                yield return (defers ? virtualTables.Rewrite(step, info) : step) with
                 {
                     ContinuedLine = start < position ? nesting.Line : 0,
-                    JoinsPrevious = start < position && !_split.Contains(start.Value),
+                    JoinsPrevious = start < position && !_split.ContainsKey(start.Value),
 
                     // Inserts need no foreign key actions, and checking a batch with keys off reads whole tables.
                     AreKeysOff = nesting.AreKeysOff && _changesExisting,
@@ -181,6 +185,7 @@ internal sealed class SqlPlan
             _hasReferences |= text.Contains("REFERENCES", StringComparison.OrdinalIgnoreCase);
         }
 
+        _lastSchemaPragma = VirtualTableDeferral.IsSchemaPragma(info) ? Total : _lastSchemaPragma;
         _first = _bytes == 0 ? text : _first;
         _changesExisting |= write.ChangesExisting;
         _runsWithoutKeys |= _nesting.AreKeysOff && info.Kind != StatementKind.Pragma;
@@ -215,7 +220,7 @@ internal sealed class SqlPlan
 
         if (_splitsAny || content.MayBeSplit)
         {
-            _split.Add(start);
+            _split[start] = _lastSchemaPragma;
         }
         else if (isResumed || count > JoinedStepsMax || bytes > JoinedBytesMax)
         {
@@ -244,7 +249,7 @@ internal sealed class SqlPlan
         long bytesMax = _needsConnection ? Math.Min(SqlParts.CommandBytesMax, uploadBytesMax) : uploadBytesMax;
         if (_skip == 0 && _textBytes <= bytesMax)
         {
-            Unit = new SqlUnit(_bytes <= SqlUnit.RequestBytesMax ? _head : null)
+            Unit = new SqlUnit(_bytes <= SqlUnit.RequestBytesMax && Total <= JoinedStepsMax ? _head : null)
             {
                 SkipsForeignKeys = isExport,
                 NeedsConnection = _needsConnection,

@@ -5,7 +5,7 @@ using Graft.Sqlite;
 namespace Graft.Cli;
 
 /// <summary>A SQL file that is applied as one atomic write. <see cref="SqlPlan"/> decides which files are.</summary>
-/// <param name="Steps">The statements, or null if they exceed <see cref="RequestBytesMax"/>.</param>
+/// <param name="Steps">The statements, or null if the file is too large for a request and is uploaded.</param>
 internal sealed record SqlUnit(IReadOnlyList<ImportStep>? Steps)
 {
     /// <summary>The size above which a file is uploaded. Leaves space within a node's default request limit.</summary>

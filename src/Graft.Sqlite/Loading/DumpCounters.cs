@@ -22,6 +22,9 @@ internal sealed class DumpCounters(bool needsHead = false)
     // The resets that were skipped since the last other statement.
     private readonly List<byte> _skipped = [];
     private string _previousVerb = "";
+
+    // The virtual table that the previous statement inserted into the schema.
+    private byte[]? _virtualTable;
     private bool _hasHead;
     private bool _mayBeDump;
     private bool _isMigration;
@@ -95,6 +98,11 @@ internal sealed class DumpCounters(bool needsHead = false)
             + (_tokens.Is(sql, 1, "OR"u8) ? 2 : 0)
             + (_tokens.Is(sql, 4, "EXISTS"u8) ? 3 : 0);
         table += IsName(sql, table, "main") && IsKind(table + 1, SqlTokenKind.Dot) ? 2 : 0;
+        if (IsRowOfVirtualTable(sql, verb, table))
+        {
+            return Blank(sql);
+        }
+
         bool isOnCounters = IsName(sql, table, Table) && (_hasHead || !needsHead);
         if (isOnCounters)
         {
@@ -122,6 +130,25 @@ internal sealed class DumpCounters(bool needsHead = false)
             "CREATE" when isOnCounters && _tokens.Is(sql, 1, "TABLE"u8) => Blank(sql),
             _ => withResets,
         };
+    }
+
+    // Python's iterdump writes the rows of a virtual table before the table can be used, and then again in its shadow
+    // tables (Lib/sqlite3/dump.py). Only the second copy can be loaded.
+    private bool IsRowOfVirtualTable(ReadOnlySpan<byte> sql, string verb, int table)
+    {
+        bool isInsert = _hasHead && verb == "INSERT";
+        if (
+            isInsert
+            && _virtualTable is not null
+            && _tokens.Is(sql, table + 1, "VALUES"u8)
+            && SqlTokens.Name(sql, _tokens[table]).SequenceEqual(_virtualTable)
+        )
+        {
+            return true;
+        }
+
+        _virtualTable = isInsert && IsName(sql, table, "sqlite_master") ? VirtualTableRow.Read(sql)?.Name : null;
+        return false;
     }
 
     private void Observe(ReadOnlySpan<byte> sql, string verb, int table)

@@ -13,7 +13,7 @@ public sealed class FileTransactionTests(ImportServer server) : IClassFixture<Im
 
     [Theory]
     [InlineData(2500, Sql)]
-    [InlineData(50_001, (int)FailureCode.Refused)]
+    [InlineData(15_001, (int)FailureCode.Refused)]
     public async Task A_reload_is_stored_completely_or_not_at_all(int rows, int code)
     {
         await server.WriteAsync(Reset);
@@ -92,6 +92,26 @@ public sealed class FileTransactionTests(ImportServer server) : IClassFixture<Im
         Assert.Equal("2001", await server.ReadAsync("SELECT count(*) FROM line JOIN product ON id = product"));
     }
 
+    [Fact]
+    public async Task Pythons_dump_of_a_virtual_table_loads_in_batches_and_resumes()
+    {
+        string dump =
+            "BEGIN TRANSACTION;\nPRAGMA writable_schema=ON;\n"
+            + "INSERT INTO sqlite_master(type,name,tbl_name,rootpage,sql)VALUES('table','notes','notes',0,"
+            + "'CREATE VIRTUAL TABLE notes USING fts4(body)');\n"
+            + SqlPlanTests.Repeat("INSERT INTO \"notes\" VALUES('text');", 2)
+            + "CREATE TABLE 'notes_content'(docid INTEGER PRIMARY KEY, 'c0body');\n"
+            + SqlPlanTests.Repeat("INSERT INTO \"notes_content\" VALUES(NULL,'text');", 2500)
+            + "CREATE TABLE 'notes_segdir'(level,idx,start_block,leaves_end_block,end_block,root);\n"
+            + "CREATE TABLE 'notes_segments'(blockid INTEGER PRIMARY KEY, block BLOB);\n";
+        const string End = "PRAGMA writable_schema=OFF;\nCOMMIT;";
+
+        await ImportAsync(Sql, $"{dump}INSERT INTO notes_segments VALUES('bad',1);\n{End}");
+        await ImportAsync(0, dump + End, "--skip", "2000");
+
+        Assert.Equal("2500", await server.ReadAsync("SELECT count(*) FROM notes"));
+    }
+
     [Theory]
     [InlineData($"{Bad}COMMIT;")]
     [InlineData("")]
@@ -116,6 +136,24 @@ public sealed class FileTransactionTests(ImportServer server) : IClassFixture<Im
     }
 
     [Theory]
+    [InlineData("", "")]
+    [InlineData("BEGIN; PRAGMA defer_foreign_keys=ON;;", "COMMIT;")]
+    [InlineData("SAVEPOINT a;", "RELEASE a;")]
+    public async Task A_script_that_fails_shows_the_failed_statement(string begin, string end)
+    {
+        await server.WriteAsync(Reset);
+
+        TestTerminal failed = await server.RunAsync(
+            Sql,
+            "command",
+            $"{begin}{Good} SELECT 1; -- note\n{Bad}{Good}{end}"
+        );
+
+        Assert.Contains(Bad.Trim(), failed.Talk, StringComparison.Ordinal);
+        Assert.DoesNotContain(Good, failed.Talk, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("", "", "old,1")]
     [InlineData("", "SELECT 1;\n", "old,1")]
     [InlineData(".bail off\n", "", "new,2")]
@@ -135,6 +173,21 @@ public sealed class FileTransactionTests(ImportServer server) : IClassFixture<Im
 
         await server.ShellAsync(FailureCode.Usage, $".open ''\n{Good}");
 
+        Assert.Equal("old,1", await server.ReadAsync(Prices));
+    }
+
+    [Theory]
+    [InlineData("--dryrun", "did you mean: --dry-run")]
+    [InlineData("--dry_run", "unknown flag '--dry_run'")]
+    [InlineData("-n", "unknown flag '-n'")]
+    [InlineData("second.sql", "unexpected argument 'second.sql'")]
+    public async Task A_word_after_the_file_is_not_ignored(string word, string message)
+    {
+        await server.WriteAsync(Reset);
+
+        TestTerminal refused = await ImportAsync((int)FailureCode.Usage, Good, word);
+
+        Assert.Contains(message, refused.Talk, StringComparison.Ordinal);
         Assert.Equal("old,1", await server.ReadAsync(Prices));
     }
 

@@ -107,6 +107,24 @@ public sealed class SqlPlanTests : IDisposable
         Assert.Equal(resumes ? null : typeof(FailureException), refused?.GetType());
     }
 
+    [Fact]
+    public void A_statement_has_the_line_of_its_first_word_and_not_that_of_a_preceding_comment()
+    {
+        using TextSource source = Open($"-- é\n\n{Create} -- note\n{Insert}\n/* a\nb */ {Insert}\n-- end\n");
+
+        IEnumerable<ImportStep> steps = SqlPlan.Read(source).ReadSteps(source);
+
+        Assert.Equal([3, 4, 6], steps.Select(static step => step.Line));
+    }
+
+    [Fact]
+    public void An_export_is_recognized_after_a_comment()
+    {
+        using TextSource source = Open("-- Backup\nBEGIN TRANSACTION;\nCREATE TABLE c(p REFERENCES p);\nCOMMIT;");
+
+        Assert.True(SqlPlan.Read(source).Unit?.SkipsForeignKeys);
+    }
+
     internal static string Repeat(string statement, int count) =>
         string.Concat(Enumerable.Repeat($"{statement}\n", count));
 
