@@ -26,7 +26,6 @@ internal sealed class GraftDatabaseModelFactory(
     private const string ListSchema = """
         SELECT "sql", "type", "name" FROM "sqlite_master" AS "item"
         WHERE "sql" IS NOT NULL AND "name" NOT LIKE '~_graft~_%' ESCAPE '~' AND "name" NOT LIKE 'sqlite~_%' ESCAPE '~'
-            AND "name" <> '__EFMigrationsLock'
             AND "type" IN ('table', 'view', 'index')
             AND "tbl_name" NOT IN (SELECT "name" FROM temp.pragma_table_list WHERE "type" = 'shadow')
             AND rtrim("tbl_name", '0123456789') NOT IN (

@@ -156,6 +156,8 @@ public sealed class GetterTests(SharedServer server)
         ["uint"] = Field<uint>(),
         ["long"] = Field<long>(),
         ["ulong"] = Field<ulong>(),
+        ["Half"] = Field<Half>(),
+        ["Half?"] = Field<Half?>(),
         ["float"] = Field<float>(),
         ["double"] = Field<double>(),
         ["decimal"] = Field<decimal>(),

@@ -21,10 +21,11 @@ public sealed class ProviderFeatureTests(SharedServer server)
             new("c", Guid.AllBitsSet) { SqliteType = SqliteType.Blob },
             new("d", "truncated") { Size = 2 },
             new("e", DateTime.UnixEpoch),
+            new("f", new ReadOnlyMemory<byte>([1, 2])),
         ];
         using DbCommand expected = local.CreateCommand(),
             actual = graft.CreateCommand();
-        expected.CommandText = actual.CommandText = "SELECT @a || quote(@b) || quote(@c) || @d || @e";
+        expected.CommandText = actual.CommandText = "SELECT @a || quote(@b) || quote(@c) || @d || @e || quote(@f)";
 
         expected.Parameters.AddRange(parameters);
         actual.Parameters.AddRange(parameters);

@@ -83,6 +83,16 @@ public sealed class QueryTests(SharedServer server)
     }
 
     [Fact]
+    public void A_Half_is_sent_and_read()
+    {
+        using Shop shop = server.OpenShop();
+
+        Half doubled = shop.Database.SqlQuery<Half>($"SELECT {(Half)0.75} * 2 AS Value").Single();
+
+        Assert.Equal((Half)1.5, doubled);
+    }
+
+    [Fact]
     public void Raw_SQL_accepts_a_SqliteParameter()
     {
         using Shop shop = server.CreateShop();

@@ -1,3 +1,5 @@
+using Xunit.Sdk;
+
 namespace Graft.Specification;
 
 internal enum Outcome
@@ -15,14 +17,13 @@ internal enum Outcome
 /// <param name="Message">The failure message or skip reason.</param>
 internal sealed record Result(string Test, string Arguments, decimal Seconds, Outcome Outcome, string Message)
 {
-    internal Result(ITestResultMessage test, Outcome outcome, string message)
-        : this(NameOf(test.TestCase), ArgumentsOf(test.Test.DisplayName), test.ExecutionTime, outcome, message) { }
+    internal Result(ITestCase testCase, string displayName, decimal seconds, Outcome outcome, string message)
+        : this(NameOf(testCase), ArgumentsOf(displayName), seconds, outcome, message) { }
 
     /// <summary>The stack trace of a failure.</summary>
     internal string Trace { get; init; }
 
-    internal static string NameOf(ITestCase test) =>
-        $"{test.TestMethod.TestClass.Class.Name.Split('.', '+')[^1]}.{test.TestMethod.Method.Name}";
+    internal static string NameOf(ITestCase test) => $"{test.TestClassName.Split('.', '+')[^1]}.{test.TestMethodName}";
 
     private static string ArgumentsOf(string name) => name.IndexOf('(') is > 0 and int start ? name[start..] : "";
 }

@@ -16,6 +16,7 @@ internal static class FieldConversion
         [typeof(uint)] = static (rows, at) => checked((uint)rows.GetInt64(at)),
         [typeof(long)] = static (rows, at) => rows.GetInt64(at),
         [typeof(ulong)] = static (rows, at) => unchecked((ulong)rows.GetInt64(at)),
+        [typeof(Half)] = static (rows, at) => (Half)rows.GetDouble(at),
         [typeof(float)] = static (rows, at) => (float)rows.GetDouble(at),
         [typeof(double)] = static (rows, at) => rows.GetDouble(at),
         [typeof(decimal)] = static (rows, at) => rows.GetDecimal(at),

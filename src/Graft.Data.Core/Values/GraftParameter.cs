@@ -159,7 +159,11 @@ public sealed class GraftParameter : DbParameter
             var value when _wrapped is null => ParameterValue.Convert(value, _type, _size),
 
             // SqliteParameter reports an unset size as 0 for these values, and can't infer the type of a vector.
-            IFormattable value => ParameterValue.Convert(value, SqliteType, Size == 0 ? null : Size),
+            IFormattable or Memory<byte> or ReadOnlyMemory<byte> => ParameterValue.Convert(
+                Value,
+                SqliteType,
+                Size == 0 ? null : Size
+            ),
             var value => ParameterValue.Convert(value, null, Size),
         };
 }

@@ -20,8 +20,14 @@ internal static class JulianDay
 
     /// <summary>Converts a Julian day number to a date and time, with millisecond precision.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The date is before the year 1 or after 9999.</exception>
+    /// <exception cref="InvalidOperationException">The number is not finite.</exception>
     internal static DateTime ToTime(double days)
     {
+        if (!double.IsFinite(days))
+        {
+            throw new InvalidOperationException("Values representing Julian dates must be finite double values.");
+        }
+
         double milliseconds = Math.Floor((days * MillisecondsPerDay) + 0.5) - YearOne;
         return milliseconds is >= 0 and <= 315_537_897_599_999
             ? new DateTime((long)milliseconds * TimeSpan.TicksPerMillisecond)

@@ -24,10 +24,12 @@ internal static class ParameterValue
             or decimal
             or Guid
             or string
-            or TimeSpan => SqliteType.Text,
+            or TimeSpan
+            or UInt128 => SqliteType.Text,
             bool or byte or sbyte or short or ushort or int or uint or long or ulong => SqliteType.Integer,
-            double or float => SqliteType.Real,
-            byte[] or float[] or Memory<float> or ReadOnlyMemory<float> => SqliteType.Blob,
+            double or float or Half => SqliteType.Real,
+            byte[] or Memory<byte> or ReadOnlyMemory<byte> => SqliteType.Blob,
+            float[] or Memory<float> or ReadOnlyMemory<float> => SqliteType.Blob,
             var other => throw Unknown(other),
         };
 
@@ -48,7 +50,10 @@ internal static class ParameterValue
             bool truth => SqlValue.FromInteger(truth ? 1 : 0),
             double real => Real(real),
             float real => Real(real),
+            Half real => Real((double)real),
             byte[] bytes => SqlValue.FromBlob(Truncate(bytes, size)),
+            Memory<byte> bytes => SqlValue.FromBlob(Truncate(bytes.ToArray(), size)),
+            ReadOnlyMemory<byte> bytes => SqlValue.FromBlob(Truncate(bytes.ToArray(), size)),
             float[] vector => VectorValue.From(vector),
             Memory<float> vector => VectorValue.From(vector.Span),
             ReadOnlyMemory<float> vector => VectorValue.From(vector.Span),
@@ -58,6 +63,7 @@ internal static class ParameterValue
             ushort integer => SqlValue.FromInteger(integer),
             uint integer => SqlValue.FromInteger(integer),
             ulong integer => SqlValue.FromInteger(unchecked((long)integer)),
+            UInt128 integer => Text(Truncate(Format(integer, "D39"), size)),
             char letter when type == SqliteType.Integer => SqlValue.FromInteger(letter),
             char letter => Text(Truncate(letter.ToString(), size)),
             decimal number => Text(Truncate(Format(number, "0.0###########################"), size)),

@@ -4,7 +4,7 @@ namespace Graft.Specification;
 
 public class AdHocMiscellaneousQueryTests(NonSharedFixture setup) : AdHocMiscellaneousQueryRelationalTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 
     protected override DbContextOptionsBuilder SetParameterizedCollectionMode(
         DbContextOptionsBuilder optionsBuilder,
@@ -13,23 +13,20 @@ public class AdHocMiscellaneousQueryTests(NonSharedFixture setup) : AdHocMiscell
 
     protected override Task Seed2951(Context2951 context) =>
         context.Database.ExecuteSqlRawAsync("CREATE TABLE ZeroKey(Id int); INSERT INTO ZeroKey VALUES(NULL)");
-}
 
-public class NonSharedPrimitiveCollectionsQueryTests(NonSharedFixture setup)
-    : NonSharedPrimitiveCollectionsQueryRelationalTestBase(setup)
-{
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
-
-    protected override DbContextOptionsBuilder SetParameterizedCollectionMode(
-        DbContextOptionsBuilder optionsBuilder,
-        ParameterTranslationMode parameterizedCollectionMode
-    ) => optionsBuilder.Set(options => options.WithUseParameterizedCollectionMode(parameterizedCollectionMode));
+    protected override Task Seed30915(Context30915 context) =>
+        context.Database.ExecuteSqlRawAsync(
+            """
+            INSERT INTO Statuses (PickupStatusId, Name) VALUES (1, 'Active'), (2, 'NoRequests'), (3, 'Busy');
+            INSERT INTO Requests (PickupStatusId, Priority) VALUES (1, 5), (1, NULL), (3, 7);
+            """
+        );
 }
 
 public class AdHocPrecompiledQueryTests(NonSharedFixture setup, ITestOutputHelper output)
     : AdHocPrecompiledQueryRelationalTestBase(setup, output)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 
     protected override PrecompiledQueryTestHelpers PrecompiledQueryTestHelpers => PrecompiledHelpers.Instance;
 
@@ -43,7 +40,7 @@ public class AdHocQuerySplittingQueryTests(NonSharedFixture setup) : AdHocQueryS
         BindingFlags.NonPublic | BindingFlags.Instance
     );
 
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 
     protected override DbContextOptionsBuilder SetQuerySplittingBehavior(
         DbContextOptionsBuilder optionsBuilder,
@@ -65,7 +62,7 @@ public class MappingQueryTests(MappingQueryTests.Setup setup) : MappingQueryTest
         protected override string DatabaseSchema => null;
 
         // This model maps only some of the tables, so the full Northwind model must create them.
-        public override async Task InitializeAsync()
+        public override async ValueTask InitializeAsync()
         {
             var northwind = new NorthwindSetup<NoopModelCustomizer>();
             await northwind.InitializeAsync();

@@ -51,6 +51,9 @@ public class NavigationsSetup : NavigationsRelationalFixtureBase
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 }
 
+public class NavigationsBulkUpdateTests(NavigationsSetup setup, ITestOutputHelper output)
+    : NavigationsBulkUpdateRelationalTestBase<NavigationsSetup>(setup, output);
+
 public class NavigationsCollectionTests(NavigationsSetup setup, ITestOutputHelper output)
     : NavigationsCollectionRelationalTestBase<NavigationsSetup>(setup, output);
 

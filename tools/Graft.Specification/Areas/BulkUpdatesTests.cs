@@ -2,7 +2,7 @@ namespace Graft.Specification;
 
 public class NonSharedModelBulkUpdatesTests(NonSharedFixture setup) : NonSharedModelBulkUpdatesRelationalTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class NorthwindBulkUpdatesSetup : NorthwindBulkUpdatesRelationalFixture<NoopModelCustomizer>

@@ -10,15 +10,15 @@ public class CompiledModelTests(NonSharedFixture setup) : CompiledModelRelationa
 
     protected override TestHelpers TestHelpers => Helpers.Instance;
 
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 
-    [ConditionalFact(Skip = NoProcedures)]
+    [Fact(Skip = NoProcedures)]
     public override Task ComplexTypes() => Task.CompletedTask;
 
-    [ConditionalFact(Skip = NoProcedures)]
+    [Fact(Skip = NoProcedures)]
     public override Task Sequences() => Task.CompletedTask;
 
-    [ConditionalFact(Skip = NoProcedures)]
+    [Fact(Skip = NoProcedures)]
     public override Task Tpc_Sprocs() => Task.CompletedTask;
 
     // With an empty path, the generated code is run but not compared with per-provider baseline files.

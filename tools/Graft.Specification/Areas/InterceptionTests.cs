@@ -49,7 +49,7 @@ public abstract class TransactionInterceptionTestsBase(InterceptionSetup setup) 
 {
     // Skipped rather than waived: it fails inside BeginTransaction, which leaves the connection in a transaction for
     // the next test.
-    [ConditionalTheory(Skip = "It expects ReadUncommitted, and transactions of Graft are serializable.")]
+    [Theory(Skip = "It expects ReadUncommitted, and transactions of Graft are serializable.")]
     public override Task Intercept_BeginTransaction_with_isolation_level(bool async) => Task.CompletedTask;
 }
 
@@ -81,7 +81,7 @@ public class ConnectionInterceptionDiagnosedTests(DiagnosedInterceptionSetup set
 public class MaterializationInterceptionTests(NonSharedFixture setup)
     : MaterializationInterceptionTestBase<MaterializationInterceptionTests.LibraryStore>(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 
     public class LibraryStore(DbContextOptions options) : LibraryContext(options)
     {

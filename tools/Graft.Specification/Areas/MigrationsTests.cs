@@ -50,16 +50,16 @@ public class MigrationsInfrastructureTests(MigrationsInfrastructureTests.Setup s
 {
     private const string OldModels = "There is no model that this provider has made with an old release.";
 
-    [ConditionalFact(Skip = OldModels)]
+    [Fact(Skip = OldModels)]
     public override void Can_diff_against_2_2_model() { }
 
-    [ConditionalFact(Skip = OldModels)]
+    [Fact(Skip = OldModels)]
     public override void Can_diff_against_3_0_ASP_NET_Identity_model() { }
 
-    [ConditionalFact(Skip = OldModels)]
+    [Fact(Skip = OldModels)]
     public override void Can_diff_against_2_2_ASP_NET_Identity_model() { }
 
-    [ConditionalFact(Skip = OldModels)]
+    [Fact(Skip = OldModels)]
     public override void Can_diff_against_2_1_ASP_NET_Identity_model() { }
 
     // The inherited test doesn't await BeginTransactionAsync, so it passes only where that completes synchronously.
@@ -97,6 +97,29 @@ public class MigrationsInfrastructureTests(MigrationsInfrastructureTests.Setup s
     }
 
     public class Setup : MigrationsInfrastructureFixtureBase
+    {
+        protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    }
+}
+
+public class RuntimeMigrationTests(RuntimeMigrationTests.Setup setup)
+    : RuntimeMigrationTestBase<RuntimeMigrationTests.Setup>(setup)
+{
+    protected override Assembly ProviderAssembly => Provider.Assembly;
+
+    protected override List<string> GetTableNames(DbConnection connection)
+    {
+        using DbCommand command = connection.CreateCommand();
+        command.CommandText = """
+            SELECT name FROM sqlite_master
+            WHERE type = 'table' AND name <> '__EFMigrationsHistory' AND name NOT GLOB 'sqlite_*'
+                AND name NOT GLOB '_graft_*'
+            """;
+        using DbDataReader tables = command.ExecuteReader();
+        return [.. tables.Cast<DbDataRecord>().Select(static table => table.GetString(0))];
+    }
+
+    public class Setup : RuntimeMigrationFixtureBase
     {
         protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
     }

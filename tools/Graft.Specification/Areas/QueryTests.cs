@@ -3,27 +3,17 @@ namespace Graft.Specification;
 public class AdHocAdvancedMappingsQueryTests(NonSharedFixture setup)
     : AdHocAdvancedMappingsQueryRelationalTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
-}
-
-public class AdHocComplexTypeQueryTests(NonSharedFixture setup) : AdHocComplexTypeQueryRelationalTestBase(setup)
-{
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
-}
-
-public class AdHocManyToManyQueryTests(NonSharedFixture setup) : AdHocManyToManyQueryRelationalTestBase(setup)
-{
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class AdHocNavigationsQueryTests(NonSharedFixture setup) : AdHocNavigationsQueryRelationalTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class AdHocQueryFiltersQueryTests(NonSharedFixture setup) : AdHocQueryFiltersQueryRelationalTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class ComplexNavigationsQuerySetup : ComplexNavigationsQueryFixtureBase, ITestSqlLoggerFactory
@@ -89,7 +79,7 @@ public class Ef6GroupByTests(Ef6GroupByTests.Setup setup) : Ef6GroupByTestBase<E
 
 public class EntitySplittingQueryTests(NonSharedFixture setup) : EntitySplittingQueryTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class FiltersInheritanceQueryTests(FiltersInheritanceQueryTests.Setup setup)
@@ -140,8 +130,6 @@ public class InheritanceRelationshipsQuerySetup : InheritanceRelationshipsQueryR
 public class InheritanceRelationshipsQueryTests(InheritanceRelationshipsQuerySetup setup)
     : InheritanceRelationshipsQueryRelationalTestBase<InheritanceRelationshipsQuerySetup>(setup);
 
-public class JsonQueryTests(JsonSetup setup) : JsonQueryRelationalTestBase<JsonSetup>(setup);
-
 public class ManyToManyQuerySetup : ManyToManyQueryFixtureBase, ITestSqlLoggerFactory
 {
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
@@ -165,12 +153,12 @@ public class NullKeysTests(NullKeysTests.Setup setup) : NullKeysTestBase<NullKey
 
 public class OperatorsProceduralQueryTests(NonSharedFixture setup) : OperatorsProceduralQueryTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class OperatorsQueryTests(NonSharedFixture setup) : OperatorsQueryTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class OptionalDependentQuerySetup : OptionalDependentQueryFixtureBase
@@ -183,7 +171,7 @@ public class OptionalDependentQueryTests(OptionalDependentQuerySetup setup)
 
 public class OwnedEntityQueryTests(NonSharedFixture setup) : OwnedEntityQueryRelationalTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class OwnedQueryTests(OwnedQueryTests.Setup setup) : OwnedQueryRelationalTestBase<OwnedQueryTests.Setup>(setup)
@@ -197,6 +185,11 @@ public class OwnedQueryTests(OwnedQueryTests.Setup setup) : OwnedQueryRelational
 public class PrimitiveCollectionsQueryTests(PrimitiveCollectionsQueryTests.Setup setup)
     : PrimitiveCollectionsQueryRelationalTestBase<PrimitiveCollectionsQueryTests.Setup>(setup)
 {
+    protected override DbContextOptionsBuilder SetParameterizedCollectionMode(
+        DbContextOptionsBuilder optionsBuilder,
+        ParameterTranslationMode parameterizedCollectionMode
+    ) => optionsBuilder.Set(options => options.WithUseParameterizedCollectionMode(parameterizedCollectionMode));
+
     public class Setup : PrimitiveCollectionsQueryFixtureBase, ITestSqlLoggerFactory
     {
         protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
@@ -218,12 +211,12 @@ public class QueryNoClientEvalTests(NorthwindSetup<NoopModelCustomizer> setup)
 
 public class SharedTypeQueryTests(NonSharedFixture setup) : SharedTypeQueryRelationalTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class ToSqlQueryTests(NonSharedFixture setup) : ToSqlQueryTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class TPCInheritanceQuerySetup : TPCInheritanceQueryFixture
@@ -254,6 +247,17 @@ public class TPCGearsOfWarQueryTests(TPCGearsOfWarQuerySetup setup)
 public class TPCInheritanceQueryTests(TPCInheritanceQuerySetup setup, ITestOutputHelper output)
     : TPCInheritanceQueryTestBase<TPCInheritanceQuerySetup>(setup, output);
 
+public class TPCInheritanceJsonQuerySetup : TPCInheritanceJsonQueryRelationalFixtureBase
+{
+    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+}
+
+public class TPCInheritanceJsonQueryTests(TPCInheritanceJsonQuerySetup setup, ITestOutputHelper output)
+    : TPCInheritanceJsonQueryRelationalTestBase<TPCInheritanceJsonQuerySetup>(setup, output);
+
+public class TPCInheritanceTableSplittingQueryTests(TPCInheritanceQuerySetup setup, ITestOutputHelper output)
+    : TPCInheritanceTableSplittingQueryRelationalTestBase<TPCInheritanceQuerySetup>(setup, output);
+
 public class TPCManyToManyQuerySetup : TPCManyToManyQueryRelationalFixture
 {
     protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
@@ -272,6 +276,17 @@ public class TPHInheritanceQuerySetup : TPHInheritanceQueryFixture
 
 public class TPHInheritanceQueryTests(TPHInheritanceQuerySetup setup, ITestOutputHelper output)
     : TPHInheritanceQueryTestBase<TPHInheritanceQuerySetup>(setup, output);
+
+public class TPHInheritanceJsonQuerySetup : TPHInheritanceJsonQueryRelationalFixtureBase
+{
+    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+}
+
+public class TPHInheritanceJsonQueryTests(TPHInheritanceJsonQuerySetup setup, ITestOutputHelper output)
+    : TPHInheritanceJsonQueryRelationalTestBase<TPHInheritanceJsonQuerySetup>(setup, output);
+
+public class TPHInheritanceTableSplittingQueryTests(TPHInheritanceQuerySetup setup, ITestOutputHelper output)
+    : TPHInheritanceTableSplittingQueryRelationalTestBase<TPHInheritanceQuerySetup>(setup, output);
 
 public class TPTInheritanceQuerySetup : TPTInheritanceQueryFixture
 {
@@ -297,6 +312,17 @@ public class TPTGearsOfWarQueryTests(TPTGearsOfWarQuerySetup setup)
 
 public class TPTInheritanceQueryTests(TPTInheritanceQuerySetup setup, ITestOutputHelper output)
     : TPTInheritanceQueryTestBase<TPTInheritanceQuerySetup>(setup, output);
+
+public class TPTInheritanceJsonQuerySetup : TPTInheritanceJsonQueryRelationalFixtureBase
+{
+    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+}
+
+public class TPTInheritanceJsonQueryTests(TPTInheritanceJsonQuerySetup setup, ITestOutputHelper output)
+    : TPTInheritanceJsonQueryRelationalTestBase<TPTInheritanceJsonQuerySetup>(setup, output);
+
+public class TPTInheritanceTableSplittingQueryTests(TPTInheritanceQuerySetup setup, ITestOutputHelper output)
+    : TPTInheritanceTableSplittingQueryRelationalTestBase<TPTInheritanceQuerySetup>(setup, output);
 
 public class TPTManyToManyQuerySetup : TPTManyToManyQueryRelationalFixture
 {

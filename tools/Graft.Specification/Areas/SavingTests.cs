@@ -161,7 +161,7 @@ public class TransactionTests(TransactionTests.Setup setup) : TransactionTestBas
 
 public class UpdatesTests(UpdatesTests.Setup setup) : UpdatesRelationalTestBase<UpdatesTests.Setup>(setup)
 {
-    [ConditionalFact(Skip = "SQLite has no limit for the length of names.")]
+    [Fact(Skip = "SQLite has no limit for the length of names.")]
     public override void Identifiers_are_generated_correctly() { }
 
     public class Setup : UpdatesRelationalFixture

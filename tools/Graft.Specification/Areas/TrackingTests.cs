@@ -57,7 +57,7 @@ public class ConferencePlannerTests(ConferencePlannerTests.Setup setup)
 public class EntitySplittingTests(NonSharedFixture setup, ITestOutputHelper output)
     : EntitySplittingTestBase(setup, output)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class FieldMappingTests(FieldMappingTests.Setup setup) : FieldMappingTestBase<FieldMappingTests.Setup>(setup)
@@ -82,7 +82,7 @@ public class FieldsOnlyLoadTests(FieldsOnlyLoadTests.Setup setup)
 
 public class JsonTypesTests(NonSharedFixture setup) : JsonTypesRelationalTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class KeysWithConvertersTests(KeysWithConvertersTests.Setup setup)
@@ -217,7 +217,7 @@ public class PropertyValuesTests(PropertyValuesTests.Setup setup)
 public class TableSplittingTests(NonSharedFixture setup, ITestOutputHelper output)
     : TableSplittingTestBase(setup, output)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 
     protected override void OnModelCreating(ModelBuilder modelBuilder)
     {
@@ -229,7 +229,7 @@ public class TableSplittingTests(NonSharedFixture setup, ITestOutputHelper outpu
 public class TPTTableSplittingTests(NonSharedFixture setup, ITestOutputHelper output)
     : TPTTableSplittingTestBase(setup, output)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class ValueConvertersEndToEndTests(ValueConvertersEndToEndTests.Setup setup)

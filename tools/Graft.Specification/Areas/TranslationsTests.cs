@@ -14,6 +14,18 @@ public class EnumTranslationsTests(BasicTypesQuerySetup setup) : EnumTranslation
 
 public class GuidTranslationsTests(BasicTypesQuerySetup setup) : GuidTranslationsTestBase<BasicTypesQuerySetup>(setup);
 
+public class JsonTranslationsTests(JsonTranslationsTests.Setup setup)
+    : JsonTranslationsRelationalTestBase<JsonTranslationsTests.Setup>(setup)
+{
+    public class Setup : JsonTranslationsQueryFixtureBase
+    {
+        protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+
+        protected override string RemoveJsonProperty(string column, string property) =>
+            $"json_remove({column}, '$.{property}')";
+    }
+}
+
 public class MathTranslationsTests(BasicTypesQuerySetup setup) : MathTranslationsTestBase<BasicTypesQuerySetup>(setup);
 
 public class MiscellaneousTranslationsTests(BasicTypesQuerySetup setup)

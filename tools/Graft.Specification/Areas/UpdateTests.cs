@@ -11,7 +11,7 @@ public class ComplexCollectionJsonUpdateTests(ComplexCollectionJsonUpdateTests.S
 
 public class NonSharedModelUpdatesTests(NonSharedFixture setup) : NonSharedModelUpdatesTestBase(setup)
 {
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
+    protected override ITestStoreFactory NonSharedTestStoreFactory => Stores.Instance;
 }
 
 public class StoreValueGenerationSetup : StoreValueGenerationFixtureBase

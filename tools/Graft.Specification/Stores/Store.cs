@@ -18,13 +18,20 @@ internal sealed class Store(string name, bool shared)
                 options.WithCommandTimeout(30).WithUseQuerySplittingBehavior(QuerySplittingBehavior.SingleQuery)
             )
             .ConfigureWarnings(static warnings =>
-                warnings.Ignore(SqliteEventId.CompositeKeyWithValueGeneration, SqliteEventId.SchemaConfiguredWarning)
+                warnings.Ignore(
+                    CoreEventId.AccidentalScalarCollection,
+                    SqliteEventId.CompositeKeyWithValueGeneration,
+                    SqliteEventId.SchemaConfiguredWarning
+                )
             );
 
-    public override async Task CleanAsync(DbContext context)
+    public override async Task CleanAsync(DbContext context, bool createTables = true)
     {
         await EmptyAsync(context);
-        await context.Database.EnsureCreatedAsync();
+        if (createTables)
+        {
+            await context.Database.EnsureCreatedAsync();
+        }
     }
 
     public override async ValueTask DisposeAsync()

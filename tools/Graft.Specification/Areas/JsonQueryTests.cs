@@ -3,8 +3,8 @@ using System.Text.Json.Nodes;
 
 namespace Graft.Specification;
 
-/// <summary>These tests read JSON that Entity Framework wouldn't write, so each provider must seed it.</summary>
-public class AdHocJsonQueryTests(NonSharedFixture setup) : AdHocJsonQueryRelationalTestBase(setup)
+/// <summary>Some tests read JSON that Entity Framework wouldn't write, so each provider must seed it.</summary>
+public class JsonQueryTests(JsonSetup setup) : JsonQueryRelationalTestBase<JsonSetup>(setup)
 {
     private const string Day = "2000-01-01T00:00:00";
 
@@ -69,8 +69,6 @@ public class AdHocJsonQueryTests(NonSharedFixture setup) : AdHocJsonQueryRelatio
             """
         ),
     ];
-
-    protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
 
     protected override async Task Seed21006(Context21006 context)
     {
