@@ -1,7 +1,9 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Graft;
 using Graft.Data;
 using Microsoft.EntityFrameworkCore.Infrastructure;
+using Microsoft.EntityFrameworkCore.Migrations;
 using Microsoft.EntityFrameworkCore.Storage;
 
 namespace Microsoft.EntityFrameworkCore;
@@ -49,6 +51,27 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
         : this(context, int.MaxValue) => _secondsMax = context.Database.GetCommandTimeout() ?? SecondsMax;
 
     internal static TimeSpan DefaultMaxRetryDelay { get; } = TimeSpan.FromSeconds(5);
+
+    /// <inheritdoc/>
+    public override TResult Execute<TState, TResult>(
+        TState state,
+        Func<DbContext, TState, TResult> operation,
+        Func<DbContext, TState, ExecutionResult<TResult>>? verifySucceeded
+    ) => base.Execute(state, (context, same) => operation(context, ResetSeeding(same)), verifySucceeded);
+
+    /// <inheritdoc/>
+    public override Task<TResult> ExecuteAsync<TState, TResult>(
+        TState state,
+        Func<DbContext, TState, CancellationToken, Task<TResult>> operation,
+        Func<DbContext, TState, CancellationToken, Task<ExecutionResult<TResult>>>? verifySucceeded,
+        CancellationToken cancellationToken = default
+    ) =>
+        base.ExecuteAsync(
+            state,
+            (context, same, cancellation) => operation(context, ResetSeeding(same), cancellation),
+            verifySucceeded,
+            cancellationToken
+        );
 
     /// <summary>
     /// Returns whether the commit with the unknown outcome was applied. If not, the commit never will be, and the
@@ -106,6 +129,18 @@ public class GraftRetryingExecutionStrategy : ExecutionStrategy
             : Math.Min(FirstDelay.TotalSeconds * Math.Pow(2, attempt - 1), MaxRetryDelay.TotalSeconds);
         double jitter = isConflict ? Random.NextDouble() : 0.5 + (Random.NextDouble() / 2);
         return TimeSpan.FromSeconds(Math.Min(longest * jitter, MaxRetryDelay.TotalSeconds));
+    }
+
+    // Entity Framework's migrator marks the seeding as completed before it commits. A retry after a failed commit would
+    // skip the seeder and report success without the seed data.
+    private static TState ResetSeeding<TState>(TState state)
+    {
+        for (int at = 0; state is ITuple items && at < items.Length; at++)
+        {
+            (items[at] as MigrationExecutionState)?.SeedingCompleted = false;
+        }
+
+        return state;
     }
 
     // Entity Framework wraps the exceptions thrown during a save.

@@ -153,6 +153,41 @@ public sealed class RetryTests(SharedServer server)
         Assert.Equal(10, (await shop.Customers.AsNoTracking().SingleAsync(Cancellation)).Version);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_migrator_seeds_again_after_its_commit_conflicts(bool isAsync)
+    {
+        await using Shop other = server.CreateShop();
+        other.Add(new Customer { Name = "ann" });
+        await other.SaveChangesAsync(Cancellation);
+        int attempts = 0;
+        await using Shop shop = server.OpenShop(options =>
+            options
+                .UseGraft(static graft => graft.EnableRetryOnFailure(maxRetryDelay: TimeSpan.Zero))
+                .ConfigureWarnings(static warnings => warnings.Ignore(RelationalEventId.MigrationsNotFound))
+                .UseSeeding((context, _) => Seed(context))
+                .UseAsyncSeeding((context, _, _) => Task.FromResult(Seed(context)))
+        );
+
+        await server.WithWriteLockAsync(TimeSpan.Zero, async () =>
+        {
+            await (isAsync ? shop.Database.MigrateAsync(Cancellation) : Task.Run(Migrate, Cancellation));
+            return true;
+        });
+
+        Assert.Equal(11, (await other.Customers.AsNoTracking().SingleAsync(Cancellation)).Version);
+
+        void Migrate() => shop.Database.Migrate();
+
+        int Seed(DbContext context)
+        {
+            int version = context.Set<Customer>().Sum(static each => each.Version);
+            context.Database.ExecuteSql($"UPDATE Customers SET Version = {version + 1}");
+            return attempts++ == 0 ? other.Database.ExecuteSql($"UPDATE Customers SET Version = 10") : 0;
+        }
+    }
+
     private static Task<int> AddTenAsync(Shop shop, CancellationToken cancellation) =>
         shop.Customers.ExecuteUpdateAsync(
             static set => set.SetProperty(static each => each.Version, static each => each.Version + 10),
