@@ -10,7 +10,9 @@ public sealed class FailedTransactionTests
     private const string Schema =
         "CREATE TABLE t(n CHECK (n > 0)); CREATE TABLE parent(id INTEGER PRIMARY KEY); "
         + "CREATE TABLE child(parent REFERENCES parent DEFERRABLE INITIALLY DEFERRED); "
-        + "CREATE TABLE typed(n INTEGER) STRICT";
+        + "CREATE TABLE owned(parent REFERENCES parent); CREATE TABLE typed(n INTEGER) STRICT";
+
+    private const string Defer = "PRAGMA defer_foreign_keys=ON; ";
 
     private const string Stored = "SELECT coalesce(group_concat(n, ' '), '') FROM t";
 
@@ -99,6 +101,22 @@ public sealed class FailedTransactionTests
             Assert.Null(answer.FirstFailure);
             Assert.Equal($"'{stored}'", await database.RowsAsync(Stored));
         }
+    }
+
+    [Theory]
+    [InlineData("INSERT INTO child VALUES (7); SAVEPOINT a; 1; RELEASE a; INSERT INTO parent VALUES (7)", "1")]
+    [InlineData(Defer + "SAVEPOINT a; 1; RELEASE a; INSERT INTO owned VALUES (7); INSERT INTO parent VALUES (7)", "1")]
+    [InlineData("SAVEPOINT a; 1; INSERT INTO child VALUES (7); RELEASE a", "")]
+    [InlineData(Defer + "1; INSERT INTO owned VALUES (7); BEGIN; ROLLBACK", "")]
+    [InlineData(Defer + "1; INSERT INTO child VALUES (7); SAVEPOINT a; ROLLBACK", "")]
+    public async Task An_atomic_request_checks_its_deferred_foreign_keys_at_its_end(string script, string stored)
+    {
+        await using TestDatabase database = await OpenAsync();
+
+        SqlAnswer answer = (await database.ExecuteAsync(RequestOf(script) with { AllOrNothing = true }))[0];
+
+        Assert.Equal(stored is "" ? ResultCode.ConstraintForeignKey : (int?)null, answer.FirstFailure?.Code);
+        Assert.Equal($"'{stored}'", await database.RowsAsync(Stored));
     }
 
     [Theory]

@@ -120,7 +120,7 @@ internal sealed class EmulatedTransaction(
             && _tracker.IsCommittedByRelease(name)
         )
         {
-            Commit();
+            ReleaseOutermost();
             return;
         }
 
@@ -180,7 +180,12 @@ internal sealed class EmulatedTransaction(
             tableRows.RollBack(0);
         }
 
-        ResetDeferral();
+        // The earlier statements of an atomic request may have left violations, which the reset would make SQLite
+        // forget (PragTyp_FLAG in pragma.c).
+        if (!(session.Rules.AbortsFailedTransactions && session.HasOpenForeignKeys()))
+        {
+            ResetDeferral();
+        }
     }
 
     // In autocommit mode the statement would have been a transaction, so check deferred foreign keys now.
@@ -232,6 +237,20 @@ internal sealed class EmulatedTransaction(
         }
 
         End(keep: true);
+        outcome.WriteChange(0);
+    }
+
+    // An atomic request is itself a transaction, so its deferred foreign keys are checked only at its end.
+    private void ReleaseOutermost()
+    {
+        if (!progress.IsAtomic)
+        {
+            Commit();
+            return;
+        }
+
+        progress.InTransaction = false;
+        session.Transaction.Release();
         outcome.WriteChange(0);
     }
 
