@@ -41,11 +41,12 @@ public sealed class LoadedTextTests
     [InlineData(Story, 100)]
     [InlineData(Story + Longer, 64)]
     [InlineData(Story + Longer, 100_000)]
-    [InlineData(Story + RollsBack, 50)]
-    [InlineData(Story + "INSERT INTO missing VALUES (1); SELECT 1;", 50)]
-    [InlineData(Story + "SELECT 'no end", 50)]
+    [InlineData(Story + RollsBack, 50, "12 of the script: INSERT OR ROLLBACK INTO u VALUES (1)")]
+    [InlineData(Story + "DELETE FROM missing; SELECT 1;", 50, "10 of the script: DELETE FROM missing")]
+    [InlineData(Story + "SELECT 'no end", 50, "10 of the script: SELECT 'no end")]
+    [InlineData(Story + "SAVEPOINT a; DELETE FROM t; DELETE FROM log; ROLLBACK TO a; RELEASE a;", 7)]
     [InlineData("-- nothing", 4)]
-    public async Task A_chunked_script_behaves_like_a_single_request(string text, int pieceBytes)
+    public async Task A_chunked_script_behaves_like_a_single_request(string text, int pieceBytes, string? failed = null)
     {
         await using TestDatabase pieces = await TestDatabase.OpenAsync();
         await using TestDatabase whole = await TestDatabase.OpenAsync();
@@ -67,7 +68,10 @@ public sealed class LoadedTextTests
         )[0];
 
         Assert.Equal(await whole.DigestAsync(), await pieces.DigestAsync());
-        Assert.Equal(TestDatabase.Text(asked).Split('\n')[^1], TestDatabase.Text(ran));
+        Assert.Equal(
+            TestDatabase.Text(asked).Split('\n')[^1] + (failed is null ? "" : $" (in statement {failed})"),
+            TestDatabase.Text(ran)
+        );
         Assert.Equal(asked.Steps, ran.Steps);
         Assert.InRange(ran.Results.Count, 0, 1);
     }

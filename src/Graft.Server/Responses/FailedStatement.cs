@@ -1,4 +1,3 @@
-using System.Text;
 using Graft.Sqlite;
 
 namespace Graft.Server;
@@ -8,8 +7,6 @@ namespace Graft.Server;
 /// <param name="Sql">The start of the statement, or null if the text is no longer known.</param>
 internal sealed record FailedStatement(int Index, string? Sql)
 {
-    private const int SqlBytesMax = 200;
-
     /// <summary>Returns null if the text has only one statement, or if the error followed its last one.</summary>
     /// <param name="text">The text, or null if it is no longer known.</param>
     /// <param name="index">The number of the text's results that precede the error.</param>
@@ -28,11 +25,7 @@ internal sealed record FailedStatement(int Index, string? Sql)
             length = StatementEnd.Find(rest, out bool isEmpty);
             if (!isEmpty && count++ == index)
             {
-                ReadOnlySpan<byte> found = rest[..length].Trim(" \t\r\n;"u8);
-                sql =
-                    found.Length <= SqlBytesMax
-                        ? Encoding.UTF8.GetString(found)
-                        : Encoding.UTF8.GetString(found[..SqlAnswerWriter.Boundary(found, SqlBytesMax)]) + "…";
+                sql = SqlAnswerWriter.Excerpt(rest[..length]);
             }
         }
 

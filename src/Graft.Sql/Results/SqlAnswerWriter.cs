@@ -369,6 +369,15 @@ internal sealed class SqlAnswerWriter : IDisposable
         return start;
     }
 
+    /// <summary>Returns the start of a statement, to identify the statement in an error.</summary>
+    internal static string Excerpt(ReadOnlySpan<byte> statement)
+    {
+        const int BytesMax = 200;
+        ReadOnlySpan<byte> text = statement.Trim(" \t\r\n;"u8);
+        int length = text.Length <= BytesMax ? text.Length : Boundary(text, BytesMax);
+        return System.Text.Encoding.UTF8.GetString(text[..length]) + (length < text.Length ? "…" : "");
+    }
+
     private void BeginResult(int item, SqlResultKind kind)
     {
         _results++;

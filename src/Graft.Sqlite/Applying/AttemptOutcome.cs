@@ -19,9 +19,11 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     internal bool HasFailed { get; private set; }
 
     /// <summary>
-    /// Whether a failure ends the current item (<see cref="SqlRules.AbortsFailedTransactions"/>).
+    /// The failure that ends the current item (<see cref="SqlRules.AbortsFailedTransactions"/>); null if there is none.
     /// </summary>
-    internal bool HasItemFailed { get; private set; }
+    internal (int Code, string Message)? ItemFailure { get; private set; }
+
+    internal bool HasItemFailed => ItemFailure is not null;
 
     /// <summary>Whether that failure occurred inside a request's transaction, even if SQLite has ended it.</summary>
     internal bool HasTransactionFailed { get; private set; }
@@ -66,7 +68,7 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
         BeginItem(0);
     }
 
-    internal void BeginItem(int item) => (Item, HasItemFailed, HasTransactionFailed) = (item, false, false);
+    internal void BeginItem(int item) => (Item, ItemFailure, HasTransactionFailed) = (item, null, false);
 
     /// <summary>
     /// Repeats an entry that has been affected by the indexes that earlier entries of this node's batch wrote. The next
@@ -103,7 +105,7 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     internal void Fail(int code, string message)
     {
         HasFailed = true;
-        HasItemFailed = session.Rules.AbortsFailedTransactions;
+        ItemFailure = session.Rules.AbortsFailedTransactions ? (code, message) : null;
         HasTransactionFailed |= HasItemFailed && progress is { InTransaction: true, IsInteractive: false };
         if (progress.Traits.HasFlag(StatementTraits.CreatesTemporary))
         {

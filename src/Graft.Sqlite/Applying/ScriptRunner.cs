@@ -48,7 +48,7 @@ internal sealed class ScriptRunner(
     internal void RunLoaded(SqlAnswerMark start)
     {
         var text = new LoadedText(session);
-        while (outcome.CanContinue() && text.Next() is { IsEmpty: false } sql)
+        for (int number = 1; outcome.CanContinue() && text.Next() is { IsEmpty: false } sql; number++)
         {
             outcome.Answer.RollBack(start);
             if (sql.Length > session.Rules.SqlBytesMax)
@@ -62,6 +62,13 @@ internal sealed class ScriptRunner(
             else
             {
                 RunText(sql, isOnlyItem: false);
+            }
+
+            // Without the earlier results, the client can't determine which statement has failed.
+            if (outcome.ItemFailure is var (code, message))
+            {
+                outcome.Answer.RollBack(start);
+                outcome.Fail(code, SqlErrors.InStatement(message, number, SqlAnswerWriter.Excerpt(sql)));
             }
         }
     }

@@ -248,6 +248,9 @@ internal partial class SqlErrors
         "SAVEPOINT without RELEASE. Send the whole transaction in one request, or use an interactive transaction "
         + "(graft sql, a client library, or POST /api/v1/transactions). Nothing was applied";
 
+    internal static string InStatement(string error, int number, string sql) =>
+        string.Create(CultureInfo.InvariantCulture, $"{error} (in statement {number} of the script: {sql})");
+
     internal static string RolledBack => "the transaction was rolled back, and the rest of the request didn't run";
 
     internal virtual string SavepointNotAllowed =>

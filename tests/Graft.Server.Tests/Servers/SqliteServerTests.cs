@@ -388,7 +388,8 @@ public sealed class SqliteServerTests : IAsyncLifetime
             $"{dump}INSERT INTO missing VALUES(1);",
             "text/plain"
         );
-        Assert.Equal("""400 {"results":[{"error":"no such table: missing"}]}""", broken);
+        const string Error = "no such table: missing (in statement 30007 of the script: INSERT INTO missing VALUES(1))";
+        Assert.Equal($$"""400 {"results":[{"error":"{{Error}}"}]}""", broken);
         string loaded = await follower.Client.AskAsync(HttpMethod.Post, "/db/load", dump, "text/plain");
         Assert.StartsWith("""200 {"results":[{""", loaded, StringComparison.Ordinal);
         Assert.DoesNotContain("error", loaded, StringComparison.Ordinal);
