@@ -99,7 +99,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         }
 
         byte[] command = SqlWire.Encode(request);
-        command = Machine.MakeTransactionAtomic(command, out bool isUnsafe) ?? command;
+        byte[]? atomic = Machine.MakeTransactionAtomic(command, out bool isUnsafe);
+        command = atomic ?? command;
 
         // The retry of a request that an older node has accepted only fetches the first result.
         if (isUnsafe && !await Group.Sessions.IsSettledAsync(options, cancellation))
@@ -113,8 +114,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
             return new SqlWritten(new SqlAnswer([], 0, refusal), LogIndex.Zero);
         }
 
-        WriteResult result = await WriteAsync(command, request.Sender, options, cancellation);
-        return ResultOf(result, request.User);
+        SqlWritten written = ResultOf(await WriteAsync(command, request.Sender, options, cancellation), request.User);
+        return atomic is null ? written : written with { Answer = TransactionPrecheck.MarkRollback(written.Answer) };
     }
 
     /// <summary>

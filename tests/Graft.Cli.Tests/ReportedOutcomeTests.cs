@@ -165,6 +165,37 @@ public sealed class ReportedOutcomeTests : IDisposable
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task Continue_on_error_reports_only_what_was_stored()
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync("CREATE TABLE t(a)");
+        const string Kept = "INSERT INTO t VALUES ('kept') RETURNING a";
+
+        TestTerminal rolledBack = await RunAsync($"{Kept}; BEGIN; INSERT INTO t VALUES ('lost') RETURNING a; no; END");
+        TestTerminal stopped = await RunAsync($"{Kept}; START TRANSACTION; DELETE FROM t; COMMIT");
+
+        Assert.Contains("kept", rolledBack.Out, StringComparison.Ordinal);
+        Assert.DoesNotContain("lost", rolledBack.Out, StringComparison.Ordinal);
+        Assert.Contains("the later statements didn't run", stopped.Talk, StringComparison.Ordinal);
+
+        Task<TestTerminal> RunAsync(string sql) =>
+            new TestTerminal().ExpectAsync(7, "command", "--continue-on-error", sql, "-c", server.Peer);
+    }
+
+    [Fact]
+    public void A_resolved_write_that_was_partly_rolled_back_is_reported_as_partial()
+    {
+        var failure = new SqlFailure(2, ResultCode.Error, "no such table: t");
+        SqlAnswer answer = new([new SqlChange(0, 1, 1), new SqlChange(1, 0, 1), failure], 0, null)
+        {
+            RolledBackFrom = 1,
+        };
+
+        Assert.Equal(Outcome.Partial, WriteLookup.Describe(answer, failure).Outcome);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task A_script_does_not_run_the_statements_of_a_transaction_whose_BEGIN_failed()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;

@@ -243,7 +243,7 @@ internal static class FailureMap
     internal static Failure OfStatements(SqlAnswer response, SqlFailure failure, string sql, bool mayUseFail = true)
     {
         bool hasStopped = response.RolledBackFrom is not null;
-        response = response with { Results = [.. response.Results.Take(response.RolledBackFrom ?? int.MaxValue)] };
+        response = response.WithoutRolledBack();
         bool mayKeepRows = mayUseFail && KeptRows.HasConflict(response);
         Outcome outcome =
             response.Refusal is null && response.Results.Any(static result => result is not SqlFailure)

@@ -115,9 +115,21 @@ internal static class CommandVerb
             return await PrintAsync(run, written, connection.Elapsed, (response, failure) =>
             {
                 string sql = failure.Item >= 0 ? statements[failure.Item].Sql : "";
-                return isAtomic
-                    ? FailureMap.OfSql(failure, FindFailed(sql, response), Outcome.NotApplied)
-                    : FailureMap.OfStatements(response, failure, sql, mayUseFail);
+                if (isAtomic)
+                {
+                    return FailureMap.OfSql(failure, FindFailed(sql, response), Outcome.NotApplied);
+                }
+
+                Failure error = FailureMap.OfStatements(response, failure, sql, mayUseFail);
+                return
+                    response is { Refusal: null, RolledBackFrom: null, Results: [.., SqlFailure last] }
+                    && last.Item < statements.Length - 1
+                    && TransactionTracker.LeavesOpen(statements[last.Item].ToUtf8())
+                    ? error with
+                    {
+                        Facts = [.. error.Facts, "a transaction failed to begin, so the later statements didn't run"],
+                    }
+                    : error;
             });
         });
     }
@@ -238,7 +250,9 @@ internal static class CommandVerb
         {
             Failure error = describe(response, failure);
             bool isPartial = error.Outcome == Outcome.Partial;
-            await run.Terminal.PrintDataAsync(isPartial && !run.IsJson ? AnswerText.Rows(response, run.Shape) : "");
+            await run.Terminal.PrintDataAsync(
+                isPartial && !run.IsJson ? AnswerText.Rows(response.WithoutRolledBack(), run.Shape) : ""
+            );
             throw new FailureException(error);
         }
 

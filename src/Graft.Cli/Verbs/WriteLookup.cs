@@ -24,7 +24,9 @@ internal static class WriteLookup
 
         // A transaction ends at its first error.
         return
-            error.Outcome != Outcome.Partial || response.Results.SkipLast(1).Any(static result => result is SqlFailure)
+            error.Outcome != Outcome.Partial
+            || response.RolledBackFrom is not null
+            || response.Results.SkipLast(1).Any(static result => result is SqlFailure)
             ? error
             : FailureMap.OfSql(failure, "", Outcome.None) with
             {

@@ -75,7 +75,7 @@ internal sealed class AnswerWriter
         {
             foreach (
                 Reported result in _form.IsOfEachStatement
-                    ? answer.Results.Select((each, i) => new Reported(each, i >= answer.RolledBackFrom))
+                    ? answer.Results.Select((each, i) => new Reported(each, i >= answer.RolledBackFrom ? 0 : null))
                     : ByText(answer, statements, isAllOrNothing)
             )
             {
@@ -119,7 +119,7 @@ internal sealed class AnswerWriter
         for (int item = 0; item < count; item++)
         {
             SqlResult? last = null;
-            int succeeded = 0;
+            (int first, int succeeded) = (next, 0);
             for (; next < answer.Results.Count && answer.Results[next].Item == item; next++)
             {
                 last = last is SqlFailure ? last : answer.Results[next];
@@ -130,7 +130,9 @@ internal sealed class AnswerWriter
             {
                 yield return new Reported(
                     last,
-                    IsRolledBack: last is not null && next > answer.RolledBackFrom,
+                    last is not null && answer.RolledBackFrom is { } from && from < next
+                        ? Math.Max(0, from - first)
+                        : null,
                     last is SqlFailure ? FailedStatement.Find(statements?[item], succeeded) : null
                 );
             }
@@ -225,7 +227,7 @@ internal sealed class AnswerWriter
             case SqlRows rows:
                 WriteRows(rows);
                 break;
-            case SqlChange change when !_form.IsOfQuery && !result.IsRolledBack:
+            case SqlChange change when !_form.IsOfQuery && result.RolledBackFrom is null:
                 WriteChange(change);
                 break;
             default:
@@ -233,7 +235,13 @@ internal sealed class AnswerWriter
                 break;
         }
 
-        WriteRolledBack(_json, result.IsRolledBack);
+        WriteRolledBack(_json, result.RolledBackFrom == 0);
+        if (result.RolledBackFrom is > 0 and int from)
+        {
+            _json.Name("rolled_back_from");
+            _json.Number((long)from);
+        }
+
         WriteTime(elapsed);
         _json.EndObject();
     }
@@ -343,11 +351,11 @@ internal sealed class AnswerWriter
 
     /// <summary>An element of the response's results.</summary>
     /// <param name="Result">The result, or null for a text without statements.</param>
-    /// <param name="IsRolledBack">Whether a failure has rolled back the statement's transaction.</param>
+    /// <param name="RolledBackFrom">The position of the text's first statement that a failure has rolled back.</param>
     /// <param name="Statement">The failed statement, if its text has several.</param>
     private readonly record struct Reported(
         SqlResult? Result,
-        bool IsRolledBack = false,
+        int? RolledBackFrom = null,
         FailedStatement? Statement = null
     );
 }

@@ -27,6 +27,10 @@ public sealed record SqlAnswer(IReadOnlyList<SqlResult> Results, long Steps, Sql
     /// </summary>
     public int? RolledBackFrom { get; internal init; }
 
+    /// <summary>Removes the results from <see cref="RolledBackFrom"/> on.</summary>
+    internal SqlAnswer WithoutRolledBack() =>
+        RolledBackFrom is { } first ? this with { Results = [.. Results.Take(first)], RolledBackFrom = null } : this;
+
     /// <summary>
     /// The input of <see cref="ConnectionState.After"/>. Null if the request carried no state, if it was refused, or if
     /// the cluster doesn't support connection state.

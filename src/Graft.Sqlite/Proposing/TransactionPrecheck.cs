@@ -56,6 +56,16 @@ internal static class TransactionPrecheck
         }
     }
 
+    /// <summary>Reports the rollback of a request that was made atomic, which its client didn't ask for.</summary>
+    /// <remarks>A retry can get the results of an older node's attempt, which continued after an error.</remarks>
+    internal static SqlAnswer MarkRollback(SqlAnswer answer) =>
+        answer.Results is [.., SqlFailure last] && ReferenceEquals(last, answer.FirstFailure)
+            ? answer with
+            {
+                RolledBackFrom = 0,
+            }
+            : answer;
+
     // Whether the items contain a transaction, and nothing else that the flag would affect.
     private static bool IsAlone(SqlItemReader items, out bool isUnsafe)
     {

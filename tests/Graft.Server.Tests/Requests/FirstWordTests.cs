@@ -11,6 +11,8 @@ public sealed class FirstWordTests
     [InlineData("with a as (select 1) select * from a")]
     [InlineData("PRAGMA table_info(t)")]
     [InlineData("EXPLAIN SELECT 1")]
+    [InlineData("SELECT '; BEGIN'; VALUES (1); -- COMMIT")]
+    [InlineData("EXPLAIN CREATE TRIGGER r AFTER INSERT ON t BEGIN DELETE FROM t; DELETE FROM u; END")]
     public void Possible_reads_are_recognized(string sql) => Assert.True(FirstWord.MayRead(new(sql)));
 
     [Theory]

@@ -42,6 +42,34 @@ public sealed class FailedTransactionApiTests
     }
 
     [Fact]
+    public async Task A_string_that_was_partly_committed_is_not_marked_as_rolled_back()
+    {
+        await using SqliteServer server = await StartAsync();
+
+        string response = await server.Client.PostAsync(
+            "/db/execute",
+            $"""["INSERT INTO t VALUES (1); BEGIN; INSERT INTO t VALUES (2)", "{Bad}", "COMMIT"]"""
+        );
+
+        Assert.Equal($$"""200 {"results":[{"rolled_back_from":1},{{{Error}},{{RolledBack}}}]}""", response);
+        Assert.Equal("[[1]]", await StoredAsync(server));
+    }
+
+    [Theory]
+    [InlineData("SELECT 1; BEGIN; INSERT INTO t VALUES (1); COMMIT")]
+    [InlineData("SELECT 1; SAVEPOINT a; INSERT INTO t VALUES (1); RELEASE a")]
+    [InlineData("PRAGMA foreign_keys=OFF; INSERT INTO t VALUES (1)")]
+    public async Task A_script_that_starts_like_a_query_can_write(string script)
+    {
+        await using SqliteServer server = await StartAsync();
+
+        string response = await server.Client.PostAsync("/db/request", $"""["{script}"]""");
+
+        Assert.DoesNotContain("error", response, StringComparison.Ordinal);
+        Assert.Equal("[[1]]", await StoredAsync(server));
+    }
+
+    [Fact]
     public async Task The_error_of_a_script_names_its_statement()
     {
         await using SqliteServer server = await StartAsync();
@@ -99,7 +127,7 @@ public sealed class FailedTransactionApiTests
         string mixed = await server.Client.PostAsync("/db/execute", Mixed);
         string queued = await server.Client.PostAsync("/db/execute?queue", Mixed);
 
-        Assert.EndsWith($"{{{Error}}}]}}", alone, StringComparison.Ordinal);
+        Assert.Equal($$"""200 {"results":[{{{RolledBack}}},{{{RolledBack}}},{{{Error}},{{RolledBack}}}]}""", alone);
         Assert.Matches("^400 .*until all nodes run Graft 0.7.0", mixed);
         Assert.Matches("^400 .*until all nodes run Graft 0.7.0", queued);
         Assert.Equal("", await StoredAsync(server));
