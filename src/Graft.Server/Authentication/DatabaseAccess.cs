@@ -68,17 +68,27 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
             return false;
         }
 
+        NamedGroups names = host!.Node.NamedGroups;
+        if (names.List().Count == 0)
+        {
+            // Without a quorum, a wrong name shouldn't hold a request for its whole timeout.
+            await RefreshNamesAsync(timeout < HandshakeTimeout ? timeout : HandshakeTimeout, cancellation);
+        }
+
+        return names.List().Count > 0;
+    }
+
+    /// <summary>Waits until this node knows the current names, unless it can't serve named databases.</summary>
+    /// <exception cref="OverloadedException">The lookup timed out.</exception>
+    internal async ValueTask RefreshNamesAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
         try
         {
             // A witness serves no reads, and rules out named databases.
-            GraftNode node = host!.Node;
-            if (node.NamedGroups.List().Count == 0 && node.Group().Members.Find(node.Id) is not { IsWitness: true })
+            if (HasNames && host!.Node.Group().Members.Find(host.Node.Id) is not { IsWitness: true })
             {
-                // Without a quorum, a wrong name shouldn't hold a request for its whole timeout.
-                await host.CatchUpAsync(timeout < HandshakeTimeout ? timeout : HandshakeTimeout, cancellation);
+                await host.CatchUpAsync(timeout, cancellation);
             }
-
-            return node.NamedGroups.List().Count > 0;
         }
         catch (GraftException)
         {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
 
@@ -10,6 +11,10 @@ namespace Graft.Server;
 /// </remarks>
 internal sealed class DatabaseResolver(ApiServices node, RequestGate gate)
 {
+    private const int CheckedLabelsMax = 1024;
+
+    // The host labels for which this node has caught up with the cluster's names.
+    private readonly ConcurrentDictionary<string, bool> _checkedLabels = new(StringComparer.OrdinalIgnoreCase);
     private readonly DatabaseAccess _access = node.Default.Logins.Databases;
     private readonly HttpLogins _missing = node.Default.Logins.For(node.Default.Logins.Databases.Missing);
     private readonly DatabaseParameter? _files = node.Parts.Application is { } application
@@ -77,9 +82,19 @@ internal sealed class DatabaseResolver(ApiServices node, RequestGate gate)
                 hasName ? exchange.Parameters.Databases : [],
                 exchange.Parameters.Has(DatabaseSelector.IdParameter)
             );
-            if (selector == default && name is null && (isSocket || route is { IsClusterWide: false }))
+            if (
+                selector == default
+                && name is null
+                && (isSocket || route is { IsClusterWide: false })
+                && gate.FindHostLabel(exchange.Request) is { } label
+            )
             {
-                RefuseIfNamedByHost(exchange);
+                if (isSocket || route is { Authenticates: true })
+                {
+                    await CatchUpOnceAsync(exchange, label);
+                }
+
+                RefuseIfNamedByHost(exchange, label);
             }
 
             return selector.IsDefault ? node.Default
@@ -103,11 +118,30 @@ internal sealed class DatabaseResolver(ApiServices node, RequestGate gate)
     // A libSQL client whose URL lacks the final slash requests /dev/v2/pipeline, and shows only JSON errors.
     private static bool LacksName(HttpRequest request) => request.Path.Value is "/pipeline" or "/cursor";
 
+    // A new tenant's first request can reach a node that hasn't applied the database's creation yet. Only libSQL
+    // clients wait, because they need a quorum anyway. Whether the name exists must not affect the wait, which precedes
+    // the login.
+    private async ValueTask CatchUpOnceAsync(RequestContext exchange, string label)
+    {
+        if (_checkedLabels.ContainsKey(label) || DatabaseNames.FindProblem(label) is not null)
+        {
+            return;
+        }
+
+        await _access.RefreshNamesAsync(exchange.Timeout, exchange.Aborted);
+        if (_checkedLabels.Count >= CheckedLabelsMax)
+        {
+            _checkedLabels.Clear();
+        }
+
+        _checkedLabels[label] = true;
+    }
+
     // The refusal follows the login, so it spares probes and reveals no name to unauthenticated clients. The lookup is
     // local, because a quorum for each request would rule out stale reads.
-    private void RefuseIfNamedByHost(RequestContext exchange)
+    private void RefuseIfNamedByHost(RequestContext exchange, string label)
     {
-        if (gate.FindHostLabel(exchange.Request) is { } label && node.Cluster.Node.NamedGroups.Find(label) is { } named)
+        if (node.Cluster.Node.NamedGroups.Find(label) is { } named)
         {
             // A WebSocket's close frame has space for only the first sentence.
             exchange.PendingRefusal = new RequestRefusedException(

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Graft.Network;
+using Graft.Testing;
 using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server.Tests;
@@ -116,6 +117,37 @@ public sealed class DatabaseRoutingTests
         {
             Assert.Matches(response, $"{await GetAsync(server, host, path)} for {host}{path}");
         }
+    }
+
+    [Fact]
+    public async Task A_node_that_may_have_missed_a_new_database_does_not_accept_an_unfamiliar_host_name()
+    {
+        await using SqliteServer follower = await StartWithoutLeaderAsync();
+
+        Assert.Matches("^503 .*can't look up the database", await ConnectAsync(follower, "shop.db.example"));
+        Assert.Matches("^200", await ConnectAsync(follower, "www.db.example"));
+        Assert.Matches("^200", await GetAsync(follower, "blog.db.example", "/db/query?level=none&q=SELECT+1"));
+
+        static async Task<SqliteServer> StartWithoutLeaderAsync()
+        {
+            await using SqliteServer leader = await SqliteServer.StartAsync(configure: TestServer.BeCalm);
+            SqliteServer follower = await SqliteServer.StartAsync(leader, configure: static options =>
+            {
+                options.JoinAs = MemberKind.Learner;
+                options.AllowedHosts.Add("*");
+            });
+            await Poll.UntilAsync(() => follower.Server.Node.StatusAsync(), static status => status.IsReady);
+            Assert.Matches("^200", await ConnectAsync(follower, "www.db.example", timeout: "1h"));
+            return follower;
+        }
+
+        static Task<string> ConnectAsync(SqliteServer server, string host, string timeout = "50ms") =>
+            server.Client.AskAsync(
+                HttpMethod.Post,
+                $"/v2/pipeline?timeout={timeout}",
+                """{"requests":[]}""",
+                headers: ("Host", host)
+            );
     }
 
     [Fact]
