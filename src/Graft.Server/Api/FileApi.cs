@@ -111,8 +111,10 @@ internal sealed class FileApi(
         bool isComplete = !isText && !isUnfinished && application is null;
         if (parameters.Has("compress"))
         {
-            await using var packed = new GZipStream(exchange.Response.Body, CompressionLevel.Fastest, leaveOpen: true);
+            // Disposal writes a complete gzip file even if there is no data, which would prevent an error response.
+            var packed = new GZipStream(exchange.Response.Body, CompressionLevel.Fastest, leaveOpen: true);
             await WriteAsync(packed);
+            await packed.DisposeAsync();
         }
         else
         {
