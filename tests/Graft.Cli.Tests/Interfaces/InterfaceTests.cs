@@ -98,7 +98,11 @@ public sealed partial class InterfaceTests(InterfaceTests.Node node) : IClassFix
             ScriptEffect expected = ScriptEffect.OnSqlite(script, ErrorRule.UndoAll);
             if (NextLine().Match(terminal.Talk) is { Success: true } next)
             {
-                int line = int.Parse(next.Groups["line"].ValueSpan, CultureInfo.InvariantCulture);
+                int line = int.Parse(
+                    next.Groups["line"].Value,
+                    NumberStyles.AllowThousands,
+                    CultureInfo.InvariantCulture
+                );
                 ScriptEffect stored = ScriptEffect.OnSqlite(Before(line, script), ErrorRule.Stop);
                 Assert.False(stored.HasFailed);
                 expected = expected with { Contents = stored.Contents };
@@ -133,7 +137,7 @@ public sealed partial class InterfaceTests(InterfaceTests.Node node) : IClassFix
     private static async Task ResetAsync(ScriptSender sender) =>
         Assert.False(await sender.SendTextAsync("db/execute", ScriptGenerator.Reset));
 
-    [GeneratedRegex(@"the next statement is on line (?<line>\d+)", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
+    [GeneratedRegex(@"next statement is on line (?<line>[\d,]*\d)", RegexOptions.None, matchTimeoutMilliseconds: 1000)]
     private static partial Regex NextLine();
 
     private async Task<bool> ImportAsync(ScriptSender sender, List<ScriptStatement> script, TestTerminal terminal)
