@@ -93,8 +93,8 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
         }
         catch (InsufficientMemoryException)
         {
-            // Requests may fill the heap to 70%, but the caches of an idle node with a small budget take up to 30%.
-            (long needed, long limit) = (heldBytes + bytes, heapBytes / 100 * 40);
+            // The caches of an idle node with a small budget take up to 30% of the heap.
+            (long needed, long limit) = (heldBytes + bytes, GetLiveMax(stage) - (heapBytes / 100 * 30));
             throw needed > limit
                 ? new RejectedException(
                     RejectReason.TooLarge,
@@ -111,7 +111,7 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
         lock (_gate)
         {
             // The gap between the two thresholds keeps a nearly full heap from being collected for every buffer.
-            long liveMax = heapBytes / 100 * (stage == RequestStage.Arriving ? 60 : 70);
+            long liveMax = GetLiveMax(stage);
             long wanted = Interlocked.Read(ref _reserved) + bytes;
             if (measure(false) + GetExcess(compacts: false) + wanted <= liveMax + (heapBytes / 20))
             {
@@ -138,6 +138,8 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
 
     /// <summary>Returns whether log entries fit. They may use 5% more of the heap than requests.</summary>
     internal bool HasRoomForEntries() => HasRoomFor(-heapBytes / 20, RequestStage.Starting);
+
+    private long GetLiveMax(RequestStage stage) => heapBytes / 100 * (stage == RequestStage.Arriving ? 60 : 70);
 
     // Compacting takes longer than collecting, so it comes last. It is worthwhile even if the buffer is then refused,
     // because the requests in progress need the memory.

@@ -99,6 +99,24 @@ public sealed partial class FinalRefusalTests : IDisposable
         Assert.StartsWith("200 ", idle, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_request_that_only_the_caches_of_an_idle_node_keep_out_is_not_told_to_retry()
+    {
+        foreach (RequestStage stage in Enum.GetValues<RequestStage>())
+        {
+            var heap = new HeapLimit(1000, static _ => 300, TimeProvider.System);
+
+            RejectedException?[] refusals =
+            [
+                .. Enumerable
+                    .Range(1, 1000)
+                    .Select(bytes => (RejectedException?)Record.Exception(() => heap.Admit(bytes, 0, stage).Dispose())),
+            ];
+
+            Assert.Equal([null, RejectReason.TooLarge], refusals.Select(static each => each?.Reason).Distinct());
+        }
+    }
+
     [Theory]
     [InlineData("/db/query", "SELECT 1", "^413 .*nothing was written")]
     [InlineData("/", "SELECT 1", "^413 .*nothing was written")]
