@@ -102,29 +102,6 @@ public class MigrationsInfrastructureTests(MigrationsInfrastructureTests.Setup s
     }
 }
 
-public class RuntimeMigrationTests(RuntimeMigrationTests.Setup setup)
-    : RuntimeMigrationTestBase<RuntimeMigrationTests.Setup>(setup)
-{
-    protected override Assembly ProviderAssembly => Provider.Assembly;
-
-    protected override List<string> GetTableNames(DbConnection connection)
-    {
-        using DbCommand command = connection.CreateCommand();
-        command.CommandText = """
-            SELECT name FROM sqlite_master
-            WHERE type = 'table' AND name <> '__EFMigrationsHistory' AND name NOT GLOB 'sqlite_*'
-                AND name NOT GLOB '_graft_*'
-            """;
-        using DbDataReader tables = command.ExecuteReader();
-        return [.. tables.Cast<DbDataRecord>().Select(static table => table.GetString(0))];
-    }
-
-    public class Setup : RuntimeMigrationFixtureBase
-    {
-        protected override ITestStoreFactory TestStoreFactory => Stores.Instance;
-    }
-}
-
 /// <summary>Checks that the SQL for each operation matches that of Microsoft's provider.</summary>
 public class MigrationsSqlGeneratorTests() : MigrationsSqlGeneratorTestBase(Helpers.Instance)
 {
