@@ -139,9 +139,8 @@ internal sealed class BackupDirectory : IDisposable
     private static ReadOnlySpan<byte> NameOf(TreePath path) => path.IsEmpty ? "."u8 : path.Bytes.Span;
 
     private SafeFileHandle Open(TreePath path, int flags) =>
-        new(
-            Check(FileCalls.Open(_directory, NameOf(path), flags | FileCalls.DoNotFollow, OwnerOnlyFile), path),
-            ownsHandle: true
+        FileCalls.ToHandle(
+            Check(FileCalls.Open(_directory, NameOf(path), flags | FileCalls.DoNotFollow, OwnerOnlyFile), path)
         );
 
     // Returns the names in descending order.

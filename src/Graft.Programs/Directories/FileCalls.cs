@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Graft.DatabasePages;
 using Graft.Supervisor;
+using Microsoft.Win32.SafeHandles;
 
 namespace Graft.Programs;
 
@@ -32,6 +33,10 @@ internal static unsafe class FileCalls
     private const long NoLock = 2;
     private const long LockOffset = 0x4772616674;
 
+    // F_GETFL and F_SETFL.
+    private const int GetFlags = 3;
+    private const int SetFlags = 4;
+
     private const int NotDirectory = 20;
     private const int LinkLoop = 40;
     private const int SymbolicLinkItself = 0x100;
@@ -42,6 +47,30 @@ internal static unsafe class FileCalls
 
     internal static int Open(int directory, ReadOnlySpan<byte> name, int flags, int mode = 0) =>
         At(Number.OpenAt, directory, name, flags | Linux.CloseOnExecute, mode);
+
+    /// <summary>Takes ownership of a descriptor, and prepares it for <see cref="RandomAccess"/>.</summary>
+    /// <remarks>
+    /// Files are opened with O_NONBLOCK, in case a FIFO has taken their place. With that flag, .NET 11 ignores the
+    /// offset of a read or write, and uses the descriptor's position instead.
+    /// </remarks>
+    /// <exception cref="IOException">The flag couldn't be cleared. The descriptor has been closed.</exception>
+    internal static SafeFileHandle ToHandle(int descriptor)
+    {
+        int flags = Call(Number.FileControl, descriptor, GetFlags);
+        if (
+            flags < 0
+            || (
+                (flags & Linux.DoNotWait) != 0
+                && Call(Number.FileControl, descriptor, SetFlags, flags & ~Linux.DoNotWait) < 0
+            )
+        )
+        {
+            Close(descriptor);
+            throw new IOException($"Could not set the flags of an open file: {Linux.Describe(Linux.Error)}.");
+        }
+
+        return new SafeFileHandle(descriptor, ownsHandle: true);
+    }
 
     /// <summary>Closes a descriptor, and preserves the error of the previous call.</summary>
     internal static void Close(int descriptor)

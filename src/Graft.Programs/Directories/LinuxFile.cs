@@ -11,7 +11,7 @@ namespace Graft.Programs;
 /// <param name="describe">Returns the file's path, for messages.</param>
 internal sealed class LinuxFile(int descriptor, ulong rootDevice, Func<string> describe) : ILocalFile
 {
-    private readonly SafeFileHandle _handle = new(descriptor, ownsHandle: true);
+    private readonly SafeFileHandle _handle = FileCalls.ToHandle(descriptor);
 
     internal int Descriptor => descriptor;
 
