@@ -93,13 +93,14 @@ extract_release() {
 }
 
 # build_released PROJECT
-# Builds in the tree that the release's ./package uses, so that each library is compiled only once. The program runs on
-# the installed runtime if its own is missing.
+# Builds in the tree that the release's ./package uses, so that each library is compiled only once. The program is
+# self-contained, because it can behave differently on a later runtime.
 build_released() {
   local tree=$path/artifacts/published/Graft.Cli-linux-x64-build
   (cd "$path" && dotnet build "$1" --configuration Release "${without_checks[@]}" -p:NuGetAudit=false \
-    -p:GenerateDocumentationFile=false -p:DebugType=none -p:RollForward=Major -p:ArtifactsPath="$tree")
-  path=$tree/bin/${1##*/}/release/${1##*/}.dll
+    -p:GenerateDocumentationFile=false -p:DebugType=none -p:ArtifactsPath="$tree" --use-current-runtime \
+    --self-contained)
+  path=$(find "$tree/bin/${1##*/}" -path "*/release_*/${1##*/}.dll")
 }
 
 # Adds the test that ReleasedNodesTests runs in both versions. Up to 0.4.0, the rule sets were members of SqlRules.
