@@ -169,13 +169,25 @@ public sealed partial class UnsetPropertyTests
     }
 
     [Fact]
-    public void An_initializer_that_source_generation_ignores_is_reported_once()
+    public void Source_generation_honors_the_initializer_of_a_missing_property()
     {
         var codec = new CommandCodec<Initialized>(Generated.Default.Initialized);
 
         Assert.True(codec.TryReadCommitted(Codec<Put>().Write(new Put("k")), out Initialized? read));
+
+        Assert.Equal("EUR", read.Currency);
+        Assert.Empty(read.Tags);
+        Assert.Null(codec.TakeWarning());
+    }
+
+    [Fact]
+    public void An_initializer_that_source_generation_ignores_is_reported_once()
+    {
+        var codec = new CommandCodec<Initialized>(new OverwritingResolver().Options.GetTypeInfo<Initialized>());
+
+        Assert.True(codec.TryReadCommitted(Codec<Put>().Write(new Put("k")), out Initialized? read));
         Assert.Null(read.Currency);
-        Assert.Contains(": Initialized.currency, Initialized.tags. ", codec.TakeWarning(), StringComparison.Ordinal);
+        Assert.Contains(": Initialized.currency. ", codec.TakeWarning(), StringComparison.Ordinal);
         Assert.Null(codec.TakeWarning());
         Assert.Null(Codec<Initialized>().TakeWarning());
         Assert.Null(new CommandCodec<Point3>(Generated.Default.Point3).TakeWarning());

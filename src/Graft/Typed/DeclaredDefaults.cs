@@ -7,7 +7,7 @@ namespace Graft;
 
 /// <summary>Finds the JSON that a type's optional properties have if the application doesn't set them.</summary>
 /// <remarks>
-/// The metadata doesn't include property initializers, and source-generated metadata overwrites those of init-only
+/// The metadata doesn't include property initializers, and source-generated metadata may overwrite those of init-only
 /// properties. So we call the constructor, and serialize the new object.
 /// </remarks>
 internal static class DeclaredDefaults
@@ -57,7 +57,8 @@ internal static class DeclaredDefaults
 
     /// <summary>Returns the properties that lose their initializer's value if the JSON lacks them.</summary>
     /// <remarks>
-    /// Source-generated metadata assigns <c>default(T)</c> to such init-only properties (dotnet/runtime issue 84484).
+    /// Metadata that was generated for a framework before .NET 11, such as that of a shared library, assigns
+    /// <c>default(T)</c> to such init-only properties (dotnet/runtime issue 84484).
     /// </remarks>
     internal static IEnumerable<string> ListOverwritten(JsonTypeInfo type)
     {
