@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Net.Http.Json;
 using Graft.Consensus;
 using Graft.NodeProcess;
 using Graft.Testing;

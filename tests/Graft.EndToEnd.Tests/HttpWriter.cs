@@ -148,7 +148,7 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
                     new Uri(AnyServer(), $"/api/v1/outcome?{write}")
                 );
                 (int status, _, _, last) = await AskAsync(request, cancellation);
-                return status == 200 ? JsonDocument.Parse(last).RootElement.GetProperty("outcome").GetString() : null;
+                return status == 200 ? JsonElement.Parse(last).GetProperty("outcome").GetString() : null;
             },
             static found => found is "applied" or "rejected",
             () => $"number {number} can't be settled ({write}): {last}"
@@ -173,7 +173,7 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
             (int status, _, _, string body) = await AskAsync(request, cancellation);
             if (status == 201)
             {
-                return JsonDocument.Parse(body).RootElement.GetProperty("session").GetString()!;
+                return JsonElement.Parse(body).GetProperty("session").GetString()!;
             }
 
             return null;
@@ -212,7 +212,7 @@ internal sealed class HttpWriter(int id, Uri[] servers, bool hasKeys, SeededRand
 
     private long ReadRowId(long number, string body)
     {
-        JsonElement result = JsonDocument.Parse(body).RootElement.GetProperty("results")[0];
+        JsonElement result = JsonElement.Parse(body).GetProperty("results")[0];
         if (!result.TryGetProperty("last_insert_id", out JsonElement row))
         {
             _wrong.Add(string.Create(CultureInfo.InvariantCulture, $"number {number} was answered {body}"));

@@ -69,9 +69,9 @@ public sealed class HttpWritesTests(ITestOutputHelper output) : IAsyncDisposable
                 + $"doubt, of which {clients.Sum(static each => each.Lost)} for ever"
         );
         Assert.All(tables, table => Assert.Equal(tables[0], table));
-        ILookup<int, (long Number, long Id)> rows = JsonDocument
+        ILookup<int, (long Number, long Id)> rows = JsonElement
             .Parse(tables[0])
-            .RootElement.GetProperty("results")[0]
+            .GetProperty("results")[0]
             .GetProperty("values")
             .EnumerateArray()
             .ToLookup(static row => row[1].GetInt32(), static row => (row[2].GetInt64(), row[0].GetInt64()));

@@ -247,9 +247,7 @@ public sealed class LargeDatabaseTests(ITestOutputHelper output) : IAsyncDisposa
         (await StoreOfAsync(node)).GetProperty("raft").GetProperty("snapshot_size").GetInt64();
 
     private async Task<JsonElement> StoreOfAsync(int node) =>
-        JsonDocument
-            .Parse(await _http.GetStringAsync(UrlOf(node, "/status"), _nodes.Bound))
-            .RootElement.GetProperty("store");
+        JsonElement.Parse(await _http.GetStringAsync(UrlOf(node, "/status"), _nodes.Bound)).GetProperty("store");
 
     private async Task<string> ReadAsync(int node, string sql)
     {

@@ -5,6 +5,7 @@ internal static class Sample
 {
     internal static readonly HashSet<string> Classes =
     [
+        with(StringComparer.Ordinal),
         "BySetTests",
         "CommandInterceptionTests",
         "ComplexTypesTrackingTests",

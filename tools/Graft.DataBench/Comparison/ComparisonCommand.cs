@@ -36,7 +36,10 @@ internal static class ComparisonCommand
                 Directory.CreateDirectory(root);
                 try
                 {
-                    await Console.Out.WriteLineAsync(await CompareAsync(arguments, root, [.. rows], stop));
+                    await Console.Out.WriteLineAsync(
+                        await CompareAsync(arguments, root, [.. rows], stop),
+                        CancellationToken.None
+                    );
                 }
                 catch (DbException failure)
                 {

@@ -12,14 +12,18 @@ public class AdHocMiscellaneousQueryTests(NonSharedFixture setup) : AdHocMiscell
     ) => optionsBuilder.Set(options => options.WithUseParameterizedCollectionMode(parameterizedCollectionMode));
 
     protected override Task Seed2951(Context2951 context) =>
-        context.Database.ExecuteSqlRawAsync("CREATE TABLE ZeroKey(Id int); INSERT INTO ZeroKey VALUES(NULL)");
+        context.Database.ExecuteSqlRawAsync(
+            "CREATE TABLE ZeroKey(Id int); INSERT INTO ZeroKey VALUES(NULL)",
+            TestContext.Current.CancellationToken
+        );
 
     protected override Task Seed30915(Context30915 context) =>
         context.Database.ExecuteSqlRawAsync(
             """
             INSERT INTO Statuses (PickupStatusId, Name) VALUES (1, 'Active'), (2, 'NoRequests'), (3, 'Busy');
             INSERT INTO Requests (PickupStatusId, Priority) VALUES (1, 5), (1, NULL), (3, 7);
-            """
+            """,
+            TestContext.Current.CancellationToken
         );
 }
 

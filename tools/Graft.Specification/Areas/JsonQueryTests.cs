@@ -269,6 +269,7 @@ public class JsonQueryTests(JsonSetup setup) : JsonQueryRelationalTestBase<JsonS
         context.Database.ExecuteSqlRawAsync(
             $"INSERT INTO \"{table}\" ({string.Join(", ", row.Select(static cell => $"\"{cell.Column}\""))}) "
                 + $"VALUES ({string.Join(", ", row.Select(static (_, index) => $"{{{index}}}"))})",
-            row.Select(static cell => cell.Value is string or int ? cell.Value : JsonSerializer.Serialize(cell.Value))
+            row.Select(static cell => cell.Value is string or int ? cell.Value : JsonSerializer.Serialize(cell.Value)),
+            TestContext.Current.CancellationToken
         );
 }

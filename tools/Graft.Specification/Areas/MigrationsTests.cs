@@ -68,20 +68,20 @@ public class MigrationsInfrastructureTests(MigrationsInfrastructureTests.Setup s
     {
         await using MigrationsInfrastructureFixtureBase.MigrationsContext context = Fixture.CreateContext();
         DatabaseFacade database = context.Database;
-        await database.EnsureDeletedAsync();
+        await database.EnsureDeletedAsync(TestContext.Current.CancellationToken);
 
-        await using (await database.BeginTransactionAsync())
+        await using (await database.BeginTransactionAsync(TestContext.Current.CancellationToken))
         {
-            await database.MigrateAsync("Migration1");
-            await database.MigrateAsync("Migration2");
+            await database.MigrateAsync("Migration1", TestContext.Current.CancellationToken);
+            await database.MigrateAsync("Migration2", TestContext.Current.CancellationToken);
             Assert.Equal(
                 database.GetMigrations().Take(2),
-                await database.GetAppliedMigrationsAsync(),
+                await database.GetAppliedMigrationsAsync(TestContext.Current.CancellationToken),
                 StringComparer.Ordinal
             );
         }
 
-        Assert.Empty(await database.GetAppliedMigrationsAsync());
+        Assert.Empty(await database.GetAppliedMigrationsAsync(TestContext.Current.CancellationToken));
         Assert.Contains(Fixture.TestSqlLoggerFactory.Log, static line =>
             line.Id == RelationalEventId.MigrationsUserTransactionWarning && line.Level == LogLevel.Warning
         );
@@ -90,10 +90,10 @@ public class MigrationsInfrastructureTests(MigrationsInfrastructureTests.Setup s
     protected override async Task ExecuteSqlAsync(string value)
     {
         await using DbConnection connection = Provider.Connect(Fixture.TestStore.ConnectionString);
-        await connection.OpenAsync();
+        await connection.OpenAsync(TestContext.Current.CancellationToken);
         await using DbCommand command = connection.CreateCommand();
         command.CommandText = value;
-        await command.ExecuteNonQueryAsync();
+        await command.ExecuteNonQueryAsync(TestContext.Current.CancellationToken);
     }
 
     public class Setup : MigrationsInfrastructureFixtureBase

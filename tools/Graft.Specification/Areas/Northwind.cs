@@ -16,7 +16,8 @@ public class NorthwindSetup<TModelCustomizer> : NorthwindQueryRelationalFixture<
             """
             CREATE VIEW "Alphabetical list of products" AS
             SELECT "ProductID", "ProductName", 'Food' AS "CategoryName" FROM "Products" WHERE NOT "Discontinued"
-            """
+            """,
+            TestContext.Current.CancellationToken
         );
     }
 }

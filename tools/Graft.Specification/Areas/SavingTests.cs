@@ -152,8 +152,8 @@ public class TransactionTests(TransactionTests.Setup setup) : TransactionTestBas
         public override async Task ReseedAsync()
         {
             await using PoolableDbContext context = CreateContext();
-            await context.Set<TransactionCustomer>().ExecuteDeleteAsync();
-            await context.Set<TransactionOrder>().ExecuteDeleteAsync();
+            await context.Set<TransactionCustomer>().ExecuteDeleteAsync(TestContext.Current.CancellationToken);
+            await context.Set<TransactionOrder>().ExecuteDeleteAsync(TestContext.Current.CancellationToken);
             await SeedAsync(context);
         }
     }

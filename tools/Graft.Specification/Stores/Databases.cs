@@ -10,7 +10,7 @@ namespace Graft.Specification;
 internal static class Databases
 {
     private static readonly ConcurrentBag<string> Free = [];
-    private static readonly ConcurrentDictionary<string, Lazy<string>> Shared = [];
+    private static readonly ConcurrentDictionary<string, Lazy<string>> Shared = [with(StringComparer.Ordinal)];
     private static readonly ConcurrentBag<GraftTestServer> Servers = [];
     private static readonly string Folder = Directory.CreateTempSubdirectory("specification-").FullName;
 
@@ -41,7 +41,10 @@ internal static class Databases
         }
 
 #pragma warning disable VSTHRD002 // A store's constructor needs the connection.
-        GraftTestServer server = GraftTestServer.StartAsync().GetAwaiter().GetResult();
+        GraftTestServer server = GraftTestServer
+            .StartAsync(cancellation: CancellationToken.None)
+            .GetAwaiter()
+            .GetResult();
 #pragma warning restore VSTHRD002
         Servers.Add(server);
         return server.ConnectionString;

@@ -30,7 +30,7 @@ internal sealed class Store(string name, bool shared)
         await EmptyAsync(context);
         if (createTables)
         {
-            await context.Database.EnsureCreatedAsync();
+            await context.Database.EnsureCreatedAsync(TestContext.Current.CancellationToken);
         }
     }
 
@@ -61,11 +61,11 @@ internal sealed class Store(string name, bool shared)
     {
         if (Provider.IsMicrosofts)
         {
-            await context.Database.ExecuteSqlRawAsync(Reset);
+            await context.Database.ExecuteSqlRawAsync(Reset, TestContext.Current.CancellationToken);
         }
         else
         {
-            await context.Database.EnsureDeletedAsync();
+            await context.Database.EnsureDeletedAsync(TestContext.Current.CancellationToken);
         }
     }
 }
