@@ -213,19 +213,20 @@ internal static class RestorePointText
             return now - ago;
         }
 
+        // TimeOnly would parse 24:00 as the start of the day instead of its end.
         string[] words = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (
             words is ["today" or "yesterday", _] or [_]
-            && TimeOnly.TryParseExact(
+            && DateTime.TryParseExact(
                 words[^1],
                 ["H:mm", "H:mm:ss"],
                 CultureInfo.InvariantCulture,
-                DateTimeStyles.None,
-                out TimeOnly clock
+                DateTimeStyles.NoCurrentDateDefault,
+                out DateTime clock
             )
         )
         {
-            var today = new DateTimeOffset(now.UtcDateTime.Date + clock.ToTimeSpan(), TimeSpan.Zero);
+            var today = new DateTimeOffset(now.UtcDateTime.Date.AddTicks(clock.Ticks), TimeSpan.Zero);
             return words[0] == "yesterday" || (words.Length == 1 && today > now) ? today.AddDays(-1) : today;
         }
 

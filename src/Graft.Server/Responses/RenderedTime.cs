@@ -12,6 +12,8 @@ internal static class RenderedTime
     // Larger values are interpreted as milliseconds.
     private const long SecondsMax = 1_000_000_000_000;
 
+    private const int DateLength = 10;
+
     private static readonly string[] Formats =
     [
         "yyyy-MM-dd HH:mm:ss",
@@ -75,8 +77,10 @@ internal static class RenderedTime
             fraction = fraction.TrimEnd('0');
         }
 
+        // .NET would move hour 24 to the next day. Go's time package, which rqlite uses, rejects it.
         if (
             !DateTime.TryParseExact(rest, Formats, CultureInfo.InvariantCulture, DateTimeStyles.None, out DateTime time)
+            || rest.AsSpan(DateLength) is [_, '2', '4', ..]
         )
         {
             return null;

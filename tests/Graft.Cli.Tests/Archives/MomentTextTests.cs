@@ -13,6 +13,10 @@ public sealed class MomentTextTests
     [InlineData("0:10", "2026-05-04 00:10:00Z")]
     [InlineData("14:02", "2026-05-03 14:02:00Z")]
     [InlineData("14:02:11", "2026-05-03 14:02:11Z")]
+    [InlineData("2026-05-03 24:00", "2026-05-04 00:00:00Z")]
+    [InlineData("yesterday 24:00", "2026-05-04 00:00:00Z")]
+    [InlineData("today 24:00:00", "2026-05-05 00:00:00Z")]
+    [InlineData("24:00", "2026-05-04 00:00:00Z")]
     [InlineData("2h", "2026-05-03 22:30:00Z")]
     [InlineData("2h ago", "2026-05-03 22:30:00Z")]
     public void Common_time_formats_are_parsed(string typed, string expected)

@@ -20,6 +20,8 @@ public sealed class RenderedTimeTests
     [InlineData("")]
     [InlineData("tomorrow morning")]
     [InlineData("2024-13-02")]
+    [InlineData("2024-01-02 24:00")]
+    [InlineData("2024-01-02T24:00:00.5Z")]
     [InlineData("2024-01-02 25:00")]
     [InlineData("2024-01-02 03:04:05.")]
     [InlineData("2024-01-02 03:04:05.1234567890")]
