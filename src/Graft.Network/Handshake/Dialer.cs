@@ -71,17 +71,14 @@ internal static class Dialer
         {
             // The connection was aborted during a write.
             cancellation.ThrowIfCancellationRequested();
-            throw new HandshakeClosedException(
-                $"The connection to {address} was lost during the handshake.",
-                exception
-            );
+            throw ConnectionLost(address, exception);
         }
         catch (IOException exception) when (exception is not HelloRefusedException)
         {
             // Unlike PolledStream, a NetworkStream reports a write to an aborted connection as an I/O error.
             cancellation.ThrowIfCancellationRequested();
 
-            // A node sends no alert for a missing certificate. The request alone isn't enough, because a proxy may
+            // A node may send no alert for a missing certificate. The request alone isn't enough, because a proxy may
             // treat the certificate as optional.
             if (mayBeClosed && connection is ITlsClientConnection { LacksRequestedCertificate: true })
             {
@@ -90,6 +87,12 @@ internal static class Dialer
                     $"{address} requires a client certificate.",
                     exception
                 );
+            }
+
+            // A node that rejects the certificate can close the connection before the hello has been written.
+            if (mayBeClosed && exception is not (HandshakeClosedException or TlsMismatchException))
+            {
+                throw ConnectionLost(address, exception);
             }
 
             throw;
@@ -207,6 +210,9 @@ internal static class Dialer
         await WriteFrameAsync(output, FrameType.Hello, 0, bytes.AsMemory(Preamble.Size, length));
         return bytes[Preamble.Size..(Preamble.Size + length)];
     }
+
+    private static HandshakeClosedException ConnectionLost(NodeAddress address, Exception cause) =>
+        new($"The connection to {address} was lost during the handshake.", cause);
 
     private static Welcome ReadWelcome(NodeAddress address, Hello hello, FrameReader reader)
     {

@@ -60,10 +60,15 @@ internal sealed class TlsRejectionLog(TimeProvider time, Action<string> warn) : 
         Func<TState, Exception?, string> formatter
     )
     {
-        // The inner exception is the TLS library's error. A rejected certificate has none, and is already recorded.
-        if (exception is AuthenticationException { InnerException: { } cause } && _remote.Value is { } remote)
+        // The innermost exception is the TLS library's error. For a rejected certificate, which is already recorded, it
+        // is an AuthenticationException.
+        if (
+            exception is AuthenticationException
+            && exception.GetBaseException() is not AuthenticationException and var cause
+            && _remote.Value is { } remote
+        )
         {
-            Record(remote, cause.GetBaseException().Message);
+            Record(remote, cause.Message);
         }
     }
 }

@@ -1,6 +1,8 @@
+using System.IO.Pipelines;
 using System.Net;
 using Graft.Network;
 using Graft.Network.Tests.Sockets;
+using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
@@ -32,6 +34,28 @@ public sealed class TlsRejectionTests
         Assert.StartsWith("400 This node requires TLS", plain, StringComparison.Ordinal);
         await log.ExpectAsync(1409, $@"127\.0\.0\.1:\d+ failed: {reason}");
         await log.ExpectAsync(1409, "the client does not use TLS");
+        Assert.Equal(2, log.Lines.Count(static line => line.Id == 1409));
+    }
+
+    [Fact]
+    public async Task A_rejection_that_precedes_the_hello_is_reported_as_a_closed_handshake()
+    {
+        await using var closed = new ClosedConnection();
+
+        HandshakeClosedException failure = await Assert.ThrowsAsync<HandshakeClosedException>(async () =>
+            await Dialer.DialAsync(
+                closed,
+                NodeAddress.Parse("node:1"),
+                new Hello { Kind = ConnectionKind.Call },
+                credential: null,
+                HangLimit.Duration,
+                HangLimit.Duration,
+                new StillClock(),
+                TestContext.Current.CancellationToken
+            )
+        );
+
+        Assert.Equal("Broken pipe", failure.InnerException?.Message);
     }
 
     [Fact]
@@ -54,5 +78,31 @@ public sealed class TlsRejectionTests
         }
 
         Assert.Equal(1 + TlsRejectionLog.MessagesPerMinuteMax, lines.Count);
+    }
+
+    private sealed class ClosedConnection : INetwork, IConnection
+    {
+        private readonly Pipe _sent = new();
+
+        public PipeReader Input { get; } = PipeReader.Create(Stream.Null);
+
+        public PipeWriter Output => _sent.Writer;
+
+        public string RemoteName => "node";
+
+        public IReadOnlyList<string> PeerNames => [];
+
+        public async ValueTask<IConnection> ConnectAsync(NodeAddress address, CancellationToken cancellation)
+        {
+            await _sent.Reader.CompleteAsync(new IOException("Broken pipe"));
+            return this;
+        }
+
+        public ValueTask<IListener> ListenAsync(NodeAddress address, CancellationToken cancellation) =>
+            throw new NotSupportedException();
+
+        public void Abort() { }
+
+        public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 }
