@@ -6,7 +6,7 @@ namespace Graft.Storage;
 /// <summary>An <c>IDisk</c> for a local directory, implemented with direct system calls.</summary>
 /// <remarks>
 /// <para>
-/// .NET's own flush loses the system's error on Linux, and cannot fsync directories; see docs/internals/decisions/0007.
+/// .NET cannot fsync directories, and does not expose fdatasync; see docs/internals/decisions/0007.
 /// </para>
 /// <para>
 /// On Linux and macOS, new files are accessible only to their owner (0600, directories 0700). A path outside the root

@@ -4,8 +4,8 @@ namespace Graft.Storage;
 
 /// <summary>Makes files durable that aren't written through an <see cref="IDisk"/>, such as backups.</summary>
 /// <remarks>
-/// .NET's own methods ignore a failed fsync (docs/internals/decisions/0007-own-flush.md). Unlike a data directory,
-/// these files may be on a file system that doesn't support fsync at all.
+/// Graft calls fsync directly (docs/internals/decisions/0007-own-flush.md). Unlike a data directory, these files may
+/// be on a file system that doesn't support fsync at all.
 /// </remarks>
 internal static class FileSync
 {
