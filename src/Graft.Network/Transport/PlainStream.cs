@@ -54,6 +54,14 @@ internal abstract class PlainStream : Stream
 
     public override void Flush() { }
 
+    // The base method would flush on the thread pool, which a simulation can't control.
+    public override Task FlushAsync(CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        Flush();
+        return Task.CompletedTask;
+    }
+
     public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
 
     public override void SetLength(long value) => throw new NotSupportedException();
