@@ -174,5 +174,5 @@ class Nodes:
         if reply.status >= 500:
             raise NodeError(message, code=response.code, may_have_run=True)
         # A proxy can report a timeout with any status, such as a redirect to a maintenance page.
-        response.may_have_run = not (response.code or _NODE_HEADER in reply.headers or reply.status == 413)
+        response.may_have_run = _NODE_HEADER not in reply.headers and reply.status != 413
         return response

@@ -21,6 +21,8 @@ class Fault(Enum):
     """The same with status 302."""
     OTHER_JSON = auto()
     """The same with status 200 and a JSON array."""
+    JSON_ERROR = auto()
+    """The same with status 408 and a JSON error that has the fields of a node's."""
     REPEAT_REQUEST = auto()
     """The node receives the request twice, and the client receives the second response."""
     FORBID_REQUEST = auto()
@@ -32,6 +34,7 @@ _ERROR_PAGES = {
     Fault.NOT_FOUND: (404, b"<h1>Not Found</h1>"),
     Fault.REDIRECT: (302, b"<h1>Found</h1>"),
     Fault.OTHER_JSON: (200, b"[]\n"),
+    Fault.JSON_ERROR: (408, b'{"code":"TIMEOUT","message":"upstream timeout"}'),
 }
 
 
