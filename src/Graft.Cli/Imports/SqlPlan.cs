@@ -249,7 +249,9 @@ internal sealed class SqlPlan
         long bytesMax = _needsConnection ? Math.Min(SqlParts.CommandBytesMax, uploadBytesMax) : uploadBytesMax;
         if (_skip == 0 && _textBytes <= bytesMax)
         {
-            Unit = new SqlUnit(_bytes <= SqlUnit.RequestBytesMax && Total <= JoinedStepsMax ? _head : null)
+            // An upload has no connection, so it rejects some uses of temporary tables.
+            bool isRequest = _bytes <= SqlUnit.RequestBytesMax && (Total <= JoinedStepsMax || _hasTemporary);
+            Unit = new SqlUnit(isRequest ? _head : null)
             {
                 SkipsForeignKeys = isExport,
                 NeedsConnection = _needsConnection,

@@ -36,6 +36,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep>? Steps)
                 isFromDatabase
                     ? failure
                         .Facts.Append(failure.Message)
+                        .Select(SqlErrors.WithoutStatement)
                         .Any(static text =>
                             IsTooExpensive(text)
                             || text.Contains("foreign_keys", StringComparison.OrdinalIgnoreCase)

@@ -208,6 +208,13 @@ internal sealed partial class ShellSession(
 
         // Statements that the user types run as written.
         sql = confirm is null ? _counters.RewriteScript(sql) : sql;
+        if (_counters.Damage is { } damage)
+        {
+            _counters.Damage = null;
+            await RollBackAsync();
+            throw Failure.Usage(damage);
+        }
+
         if (SqlScript.IsEmpty(sql))
         {
             return;

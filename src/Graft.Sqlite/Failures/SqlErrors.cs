@@ -249,7 +249,12 @@ internal partial class SqlErrors
         + "(graft sql, a client library, or POST /api/v1/transactions). Nothing was applied";
 
     internal static string InStatement(string error, int number, string sql) =>
-        string.Create(CultureInfo.InvariantCulture, $"{error} (in statement {number} of the script: {sql})");
+        string.Create(CultureInfo.InvariantCulture, $"{error}{StatementPrefix}{number} of the script: {sql})");
+
+    /// <summary>Removes the user's SQL that <see cref="InStatement"/> has appended to an error.</summary>
+    internal static string WithoutStatement(string text) => text.Split(StatementPrefix, 2)[0];
+
+    private static string StatementPrefix => " (in statement ";
 
     internal static string RolledBack => "the transaction was rolled back, and the rest of the request didn't run";
 

@@ -21,10 +21,13 @@ internal sealed class DumpCounters(bool needsHead = false)
 
     // The resets that were skipped since the last other statement.
     private readonly List<byte> _skipped = [];
+
+    // The virtual tables of the current dump whose rows were skipped.
+    private readonly HashSet<VirtualTableRow> _tablesWithSkippedRows = [];
     private string _previousVerb = "";
 
     // The virtual table that the previous statement inserted into the schema.
-    private byte[]? _virtualTable;
+    private VirtualTableRow? _virtualTable;
     private bool _hasHead;
     private bool _mayBeDump;
     private bool _isMigration;
@@ -38,8 +41,8 @@ internal sealed class DumpCounters(bool needsHead = false)
                 + "counters, run that statement on its own"
             : null;
 
-    /// <summary>An error message if the script is a dump that sqlite3 couldn't complete, or null.</summary>
-    internal string? Damage { get; private set; }
+    /// <summary>An error message if the script is an incomplete dump, or null.</summary>
+    internal string? Damage { get; set; }
 
     /// <summary>Rewrites one or more complete statements.</summary>
     internal string RewriteScript(string script)
@@ -141,14 +144,33 @@ internal sealed class DumpCounters(bool needsHead = false)
             isInsert
             && _virtualTable is not null
             && _tokens.Is(sql, table + 1, "VALUES"u8)
-            && SqlTokens.Name(sql, _tokens[table]).SequenceEqual(_virtualTable)
+            && SqlTokens.Name(sql, _tokens[table]).SequenceEqual(_virtualTable.Name)
         )
         {
+            _tablesWithSkippedRows.Add(_virtualTable);
             return true;
         }
 
-        _virtualTable = isInsert && IsName(sql, table, "sqlite_master") ? VirtualTableRow.Read(sql)?.Name : null;
+        _virtualTable = isInsert && IsName(sql, table, "sqlite_master") ? VirtualTableRow.Read(sql) : null;
         return false;
+    }
+
+    // With a filter, iterdump omits the shadow tables, so the skipped rows were the only copy.
+    private void CheckShadowTables()
+    {
+        foreach (VirtualTableRow table in _tablesWithSkippedRows)
+        {
+            string name = Encoding.UTF8.GetString(table.Name);
+            IReadOnlyList<string> suffixes = Modules.ShadowsOf(Encoding.UTF8.GetString(table.Sql));
+            if (suffixes.Count > 0 && !suffixes.Any(suffix => _created.Contains($"{name}_{suffix}")))
+            {
+                Damage =
+                    $"the dump lacks the shadow tables that store the rows of the virtual table {name}; "
+                    + $"create a new dump that includes the tables whose names begin with {name}_";
+            }
+        }
+
+        _tablesWithSkippedRows.Clear();
     }
 
     private void Observe(ReadOnlySpan<byte> sql, string verb, int table)
@@ -177,6 +199,7 @@ internal sealed class DumpCounters(bool needsHead = false)
                 _isMigration = true;
                 break;
             case "COMMIT" or "END" or "ROLLBACK" when _hasHead:
+                CheckShadowTables();
                 _hasHead = false;
                 _mayBeDump = false;
                 _created.Clear();

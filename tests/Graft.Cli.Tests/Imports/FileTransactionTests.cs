@@ -113,6 +113,54 @@ public sealed class FileTransactionTests(ImportServer server) : IClassFixture<Im
     }
 
     [Theory]
+    [InlineData("import")]
+    [InlineData("command")]
+    [InlineData("sql")]
+    public async Task A_dump_of_a_virtual_table_without_its_shadow_tables_is_refused(string verb)
+    {
+        string file = await server.SaveAsync(
+            "filtered.sql",
+            "BEGIN TRANSACTION;\nPRAGMA writable_schema=ON;\n"
+                + "INSERT INTO sqlite_master(type,name,tbl_name,rootpage,sql)VALUES('table','lone','lone',0,"
+                + "'CREATE VIRTUAL TABLE lone USING fts5(body)');\n"
+                + "INSERT INTO \"lone\" VALUES('text');\nPRAGMA writable_schema=OFF;\nCOMMIT;\n"
+        );
+
+        TestTerminal refused = await server.RunAsync(
+            (int)FailureCode.Usage,
+            verb == "command" ? [verb, "-f", file] : [verb, verb == "sql" ? $".read {file}" : file]
+        );
+
+        Assert.Contains("lacks the shadow tables", refused.Talk, StringComparison.Ordinal);
+        Assert.Equal("0", await server.ReadAsync("SELECT count(*) FROM sqlite_schema WHERE name = 'lone'"));
+    }
+
+    [Fact]
+    public async Task A_file_of_many_statements_may_leave_a_temporary_copy_unused()
+    {
+        await server.WriteAsync(Reset);
+
+        await ImportAsync(0, $"CREATE TEMP TABLE old AS SELECT * FROM price;\n{SqlPlanTests.Repeat(Good, 15_001)}");
+
+        Assert.Equal("15002", await server.ReadAsync("SELECT count(*) FROM price"));
+    }
+
+    [Fact]
+    public async Task The_text_of_a_failed_statement_does_not_make_an_uploaded_dump_run_in_batches()
+    {
+        const string Setting = "INSERT INTO setting VALUES('foreign_keys');\n";
+        string rows = SqlPlanTests.Repeat("INSERT INTO setting VALUES(NULL);", 15_001);
+
+        await ImportAsync(
+            (int)FailureCode.Refused,
+            "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\nCREATE TABLE setting(k UNIQUE);\n"
+                + $"{rows}{Setting}{Setting}COMMIT;"
+        );
+
+        Assert.Equal("0", await server.ReadAsync("SELECT count(*) FROM sqlite_schema WHERE name = 'setting'"));
+    }
+
+    [Theory]
     [InlineData($"{Bad}COMMIT;")]
     [InlineData("")]
     [InlineData("ROLLBACK; -- due to errors\n")]
