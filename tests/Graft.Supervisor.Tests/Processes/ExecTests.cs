@@ -121,10 +121,11 @@ public sealed class ExecTests : IDisposable
         End();
     }
 
+    /// <summary>Standard input stays open, because the .NET runtime doesn't start without it.</summary>
     [Fact]
-    public void A_closed_standard_stream_is_treated_as_empty()
+    public void A_closed_standard_output_discards_the_commands_output()
     {
-        using TypedLine typed = Type("exec $GRAFT sh -c 'cat; echo end >&2' <&- >&-");
+        using TypedLine typed = Type("exec $GRAFT sh -c 'echo lost && echo end >&2' >&-");
 
         Assert.Equal(0, typed.WaitForExitCode());
 
