@@ -33,7 +33,7 @@ run_job() {
 
 # run_xunit PLATFORM PROJECT [OPTION]...
 run_xunit() {
-  eng/platforms/run.sh "$1" "artifacts/bin/$2/release/$2.dll" --no-progress --no-ansi "${@:3}" | tr -d '\r'
+  eng/platforms/run.sh "$1" "artifacts/bin/$2/release/$2.dll" --progress off --no-ansi "${@:3}" | tr -d '\r'
 }
 
 require_sdk
