@@ -125,7 +125,7 @@ public sealed class HelpTopicTests
         string places = (await new TestTerminal().ExpectAsync(0, "help", "ef", "migrations")).Out;
 
         Assert.Equal(HelpTopics.Find("from-ef-core-sqlite"), page);
-        Assert.Matches("^There is no topic .*\n\n  from-ef-core-sqlite [^\n]+\n\n", places);
+        Assert.Matches("^There is no topic .*\n\n  from-0.6 [^\n]+\n  from-ef-core-sqlite [^\n]+\n\n", places);
     }
 
     [Fact]

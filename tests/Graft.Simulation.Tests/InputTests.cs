@@ -40,22 +40,26 @@ public sealed class InputTests
         }
     }
 
-    [Fact]
+    /// <summary>Only an atomic request is refused as a whole. Otherwise the write before BEGIN stays.</summary>
+    [Theory]
     [Trait("Tier", "All")]
-    public void A_commit_that_violates_a_deferred_foreign_key_fails_as_in_SQLite()
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_commit_that_violates_a_deferred_foreign_key_fails_as_in_SQLite(bool isAtomic)
     {
+        const string Orphan = "INSERT INTO t VALUES (2, 3)";
         InputStep[] steps =
         [
             Write(100, "CREATE TABLE t(id INTEGER PRIMARY KEY, parent REFERENCES t DEFERRABLE INITIALLY DEFERRED)"),
-            Write(200, "INSERT INTO t VALUES (1, 1); BEGIN; INSERT INTO t VALUES (2, 3); COMMIT"),
+            Write(200, $"INSERT INTO t VALUES (1, 1); {(isAtomic ? Orphan : $"BEGIN; {Orphan}; COMMIT")}"),
         ];
         List<string> refusals = [];
 
         Assert.Null(InputStory.Run(steps, usesEffects: true, refusals.Add, out _));
-        Assert.Equal(["(COMMIT failed, as in SQLite)"], refusals);
+        Assert.Equal(isAtomic ? ["(COMMIT failed, as in SQLite)"] : [], refusals);
 
-        static InputStep Write(ulong number, string sql) =>
-            new(InputKind.Write, [new SqlRequest([new SqlStatement(sql)]) { AllOrNothing = false }])
+        InputStep Write(ulong number, string sql) =>
+            new(InputKind.Write, [new SqlRequest([new SqlStatement(sql)]) { AllOrNothing = isAtomic }])
             {
                 Number = number,
                 EndsBatch = true,

@@ -115,7 +115,11 @@ public sealed class ActivityTests
         );
         string id = other.Server.Database.ListActivity().Single(static each => each.User == "ann").Id;
         Task<string> AskAsync(HttpMethod method, string token) =>
-            cluster.First.Client.AskAsync(method, $"{Path}&id={id}", headers: SecuredServer.Bearer(token));
+            cluster.First.Client.AskAsync(
+                method,
+                method == HttpMethod.Delete ? $"{Path}&id={id}" : Path,
+                headers: SecuredServer.Bearer(token)
+            );
         Task<string> ListAsync(string token) =>
             Poll.UntilAsync(() => AskAsync(HttpMethod.Get, token), text => text.Contains(id, StringComparison.Ordinal));
 

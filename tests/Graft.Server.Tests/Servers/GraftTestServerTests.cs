@@ -68,7 +68,11 @@ public sealed class GraftTestServerTests
             GraftTestServer.StartAsync(options, Cancellation)
         );
 
-        Assert.Equal("Failed to initialize the test server from Sql: no such table: u", refused.Message);
+        Assert.Equal(
+            "Failed to initialize the test server from Sql: no such table: u "
+                + "(in statement 2 of the script: INSERT INTO u VALUES(1))",
+            refused.Message
+        );
         Assert.False(Directory.Exists(folder));
     }
 

@@ -55,14 +55,12 @@ public sealed class ChangedTableTests
         await using TestDatabase plain = await OpenAsync();
         using IdShare share = new GeneratedIds().Open(1);
         using TestTransaction transaction = await BeginAsync(database, share);
-        IEnumerable<string> request = script.Prepend("BEGIN").Append("COMMIT");
-        SqlAnswer expected = (
-            await plain.ExecuteAsync(new SqlRequest([.. request.Select(static sql => new SqlStatement(sql))]))
-        )[0];
+        var request = new SqlRequest([.. script.Select(static sql => new SqlStatement(sql))]);
+        SqlAnswer expected = (await plain.ExecuteAsync(request))[0];
 
-        string told = transaction.Execute(new SqlRequest([.. script.Select(static sql => new SqlStatement(sql))]));
+        string told = transaction.Execute(request);
 
-        Assert.Equal(string.Join('\n', expected.Results.Skip(1).SkipLast(1).Select(TestDatabase.Text)), told);
+        Assert.Equal(string.Join('\n', expected.Results.Select(TestDatabase.Text)), told);
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Equal(await plain.DigestAsync(), await database.DigestAsync());
     }
