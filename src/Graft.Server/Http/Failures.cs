@@ -65,12 +65,13 @@ internal static class Failures
     /// <summary>Closes an HTTP/1.1 connection after the error response to a request under <c>/db</c>.</summary>
     /// <remarks>
     /// pyrqlite doesn't read the body of an error response. If the connection stayed open, pyrqlite would consider the
-    /// response to its next write broken, and send that write again.
+    /// response to its next write broken, and send that write again. It has no interactive transactions, in
+    /// which a conflict is routine and must not cost a new connection.
     /// </remarks>
     internal static void EndConnection(HttpContext context)
     {
         bool isOfData = context.Request.Path.StartsWithSegments("/db", StringComparison.Ordinal);
-        if (isOfData && HttpProtocol.IsHttp11(context.Request.Protocol))
+        if (isOfData && HttpProtocol.IsHttp11(context.Request.Protocol) && !context.Request.Query.ContainsKey("tx"))
         {
             context.Response.Headers.Connection = "close";
         }
