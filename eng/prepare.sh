@@ -100,7 +100,7 @@ build_released() {
   (cd "$path" && dotnet build "$1" --configuration Release "${without_checks[@]}" -p:NuGetAudit=false \
     -p:GenerateDocumentationFile=false -p:DebugType=none -p:ArtifactsPath="$tree" --use-current-runtime \
     --self-contained)
-  path=$(find "$tree/bin/${1##*/}" -path "*/release_*/${1##*/}.dll")
+  path=$tree/bin/${1##*/}/release/${1##*/}.dll
 }
 
 # Adds the test that ReleasedNodesTests runs in both versions. Up to 0.4.0, the rule sets were members of SqlRules.
