@@ -129,8 +129,11 @@ def proxied(cluster: Cluster) -> Iterator[list[Proxy]]:
 
 
 def cut_connections(proxies: list[Proxy], workers: Workers) -> None:
+    # After these faults, a write that wasn't applied fails with the proxy's error, which a worker doesn't retry.
+    faults = [fault for fault in Fault if fault not in (Fault.REDIRECT, Fault.JSON_ERROR, Fault.FORBID_REQUEST)]
+
     # The commit of each kind of transfer, and then a statement in the middle of a transaction.
-    for text, fault in product(['"COMMIT"', "RETURNING", '"sequence"'], Fault):
+    for text, fault in product(['"COMMIT"', "RETURNING", '"sequence"'], faults):
         inject(proxies, workers, text, fault, lambda: None)
     inject(proxies, workers, "SELECT", Fault.DROP_RESPONSE, lambda: None)
 
