@@ -40,7 +40,6 @@ public sealed class InputTests
         }
     }
 
-    /// <summary>Only an atomic request is refused as a whole. Otherwise the write before BEGIN stays.</summary>
     [Theory]
     [Trait("Tier", "All")]
     [InlineData(true)]
@@ -56,7 +55,7 @@ public sealed class InputTests
         List<string> refusals = [];
 
         Assert.Null(InputStory.Run(steps, usesEffects: true, refusals.Add, out _));
-        Assert.Equal(isAtomic ? ["(COMMIT failed, as in SQLite)"] : [], refusals);
+        Assert.Empty(refusals);
 
         InputStep Write(ulong number, string sql) =>
             new(InputKind.Write, [new SqlRequest([new SqlStatement(sql)]) { AllOrNothing = isAtomic }])

@@ -157,13 +157,6 @@ internal sealed partial class InputStory : IDisposable
             return;
         }
 
-        if (answer.Refusal?.Message == SqlErrors.Standard.NotApplied(SqliteMessages.ForeignKey))
-        {
-            ExpectFailedCommit(step);
-            refusals?.Invoke("(COMMIT failed, as in SQLite)");
-            return;
-        }
-
         bool hasRefused = NoteRefusals(answer, refusals);
         if (answer.Refusal is null)
         {
@@ -179,19 +172,6 @@ internal sealed partial class InputStory : IDisposable
             ExpectAlike(step.Calls[0], answer.Results, plain, !hasRefused);
             Expect(_plain.Connection.IsAutocommit, "the request left its transaction open but wasn't rejected");
         }
-    }
-
-    // After a failed COMMIT, SQLite leaves the transaction open, whereas Graft rolls back the whole request
-    // (docs/internals/sqlite.md, A3). The request therefore runs on a copy.
-    private void ExpectFailedCommit(InputStep step)
-    {
-        using var copy = new PlainDatabase(_clock, First.File());
-        List<SqlResult> plain = copy.Run(step.Calls[0], InputMachine.SeedOf(step.Number), []);
-        Expect(
-            !copy.Connection.IsAutocommit
-                && plain.Exists(static result => result is SqlFailure { Code: ResultCode.ConstraintForeignKey }),
-            "a COMMIT failed because of a foreign key, but not in plain SQLite"
-        );
     }
 
     // Whether a multi-row insert may skip a row after all ids were assigned up front. Graft leaves that id unused,
