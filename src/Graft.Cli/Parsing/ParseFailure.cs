@@ -121,7 +121,7 @@ internal static class ParseFailure
         && char.IsAsciiLetter(name[0])
         && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '=' or ':' or '.');
 
-    // The parser accepts an unknown flag without an error if the command has room for another argument, so a misspelled
+    // The parser accepts an unknown flag without an error if the command takes another argument, so a misspelled
     // --dry-run would run the command. Three commands take the words of other commands.
     private static string? FindFlagAsArgument(IReadOnlyList<string> typed, ParseResult parsed)
     {

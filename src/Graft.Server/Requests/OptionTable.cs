@@ -3,7 +3,7 @@ namespace Graft.Server;
 /// <summary>The options of one method of a route. Both the parser and the OpenAPI document use this table.</summary>
 internal sealed class OptionTable
 {
-    // Longer text is no misspelling. The limit bounds the time of a suggestion and the size of a message.
+    // Longer text isn't a typo. The limit bounds the time of a suggestion and the size of a message.
     private const int NameLengthMax = 40;
 
     private readonly Dictionary<string, int> _positions = new(StringComparer.Ordinal);

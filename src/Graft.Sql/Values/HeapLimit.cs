@@ -78,7 +78,7 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
         }
     }
 
-    /// <summary>Like <see cref="Reserve"/>, but rejects a request that hasn't run yet if there is no room.</summary>
+    /// <summary>Like <see cref="Reserve"/>, but rejects a request that hasn't run yet if memory is short.</summary>
     /// <param name="bytes">The amount.</param>
     /// <param name="heldBytes">The memory that the request already occupies.</param>
     /// <param name="stage">How far the request has come.</param>
