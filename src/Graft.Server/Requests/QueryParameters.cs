@@ -9,8 +9,8 @@ namespace Graft.Server;
 /// <summary>A request's query string, parsed with the <see cref="OptionTable"/> of its route.</summary>
 /// <remarks>
 /// Parsing records the first error in <see cref="Refusal"/> and continues, because the valid options select the
-/// database that authenticates the caller, and the error would show a stranger that the route exists. Reading an option
-/// that the table lacks is a bug, and throws <see cref="InvalidOperationException"/>.
+/// database that authenticates the caller, and an error before the login would reveal that the route exists. Reading an
+/// option that the table lacks is a bug, and throws <see cref="InvalidOperationException"/>.
 /// </remarks>
 internal sealed class QueryParameters
 {

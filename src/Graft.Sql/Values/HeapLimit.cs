@@ -62,7 +62,7 @@ internal sealed class HeapLimit(long heapBytes, Func<bool, long> measure, TimePr
 
     /// <summary>Reserves memory that the caller is about to allocate.</summary>
     /// <param name="bytes">The amount.</param>
-    /// <param name="stage">How far the request has come.</param>
+    /// <param name="stage">The request's stage, which determines how much of the heap it may use.</param>
     /// <exception cref="InsufficientMemoryException">The heap has no room, even after a collection.</exception>
     internal Reservation Reserve(long bytes, RequestStage stage = RequestStage.Running)
     {
