@@ -12,12 +12,13 @@ public sealed class TransactionsBenchmarkTests : IAsyncDisposable
     private readonly string _root = Directory.CreateTempSubdirectory("graft-bench-test-").FullName;
     private ExampleProcess? _benchmark;
 
-    // All clients update the same row, so some transactions need a retry.
+    // All clients update the same row, so some transactions need a retry. That holds only for optimistic ones: after
+    // the warm-up's conflicts, a node can give the others the write lock before they read.
     [Fact]
     public async Task Transactions_are_compared_with_those_on_a_local_file()
     {
         double[] figures = await MeasureAsync(
-            ["--rows", "1", "--clients", "4"],
+            ["--rows", "1", "--clients", "4", "--optimistic"],
             "perSecond",
             "firstTries",
             "conflictsPerSecond",
