@@ -89,7 +89,7 @@ internal sealed class DatabaseResolver(ApiServices node, RequestGate gate)
                 && gate.FindHostLabel(exchange.Request) is { } label
             )
             {
-                if (isSocket || route is { Authenticates: true })
+                if (isSocket || NeedsCurrentNames(exchange, route!))
                 {
                     await CatchUpOnceAsync(exchange, label);
                 }
@@ -118,9 +118,14 @@ internal sealed class DatabaseResolver(ApiServices node, RequestGate gate)
     // A libSQL client whose URL lacks the final slash requests /dev/v2/pipeline, and shows only JSON errors.
     private static bool LacksName(HttpRequest request) => request.Path.Value is "/pipeline" or "/cursor";
 
-    // A new tenant's first request can reach a node that hasn't applied the database's creation yet. Only libSQL
-    // clients wait, because they need a quorum anyway. Whether the name exists must not affect the wait, which precedes
-    // the login.
+    // Writes and current reads need a quorum anyway. Stale reads and diagnostics must keep working without one.
+    private static bool NeedsCurrentNames(RequestContext exchange, Route route) =>
+        route.Authenticates
+        || route.MayWrite(exchange.Request.Method)
+        || (route.ReadsData && !ReadChoice.AcceptsStale(exchange.Parameters));
+
+    // A new tenant's first request can reach a node that hasn't applied the database's creation yet. Whether the name
+    // exists must not affect the wait, which precedes the login.
     private async ValueTask CatchUpOnceAsync(RequestContext exchange, string label)
     {
         if (_checkedLabels.ContainsKey(label) || DatabaseNames.FindProblem(label) is not null)

@@ -60,6 +60,14 @@ internal sealed record Route(string Path, RequiredPermission Needs, bool IsPrefi
     /// <summary>The supported methods including <c>HEAD</c>, for the <c>Allow</c> header.</summary>
     internal string Allowed => Get is null || IsStream ? Methods : $"{Methods}, HEAD";
 
+    /// <summary>Whether the route can return a database's schema or rows.</summary>
+    internal bool ReadsData =>
+        Selects != DatabaseSelection.None && Needs is not (RequiredPermission.Nothing or RequiredPermission.Login);
+
+    /// <summary>Returns whether this method can change a database's rows, accounts or settings.</summary>
+    internal bool MayWrite(string method) =>
+        (method == HttpMethods.Post || method == HttpMethods.Delete) && !PostReads && Keys != KeyHandling.Harmless;
+
     internal bool Matches(string path) => IsPrefix ? path.StartsWith(Path, StringComparison.Ordinal) : path == Path;
 
     internal RequiredPermission NeedsOf(string method) =>

@@ -12,6 +12,14 @@ internal readonly record struct ReadChoice(ReadConsistency Consistency, LogIndex
     internal bool IsLocal =>
         Consistency.Kind is ReadConsistencyKind.Local or ReadConsistencyKind.Bounded or ReadConsistencyKind.AtLeast;
 
+    /// <summary>Returns whether a request on any route has an option that allows a read of this node's state.</summary>
+    internal static bool AcceptsStale(QueryParameters parameters) =>
+        parameters.FindIfDeclared("level") switch
+        {
+            null => (parameters.FindIfDeclared("min_index") ?? parameters.FindIfDeclared("noleader")) is not null,
+            var level => level is "none" or "auto",
+        };
+
     /// <summary>Determines the consistency for a request.</summary>
     /// <param name="parameters">The request's parameters.</param>
     /// <param name="isVoter">Whether this node is a voter, which decides the meaning of <c>auto</c>.</param>

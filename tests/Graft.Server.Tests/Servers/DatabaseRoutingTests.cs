@@ -126,7 +126,31 @@ public sealed class DatabaseRoutingTests
 
         Assert.Matches("^503 .*can't look up the database", await ConnectAsync(follower, "shop.db.example"));
         Assert.Matches("^200", await ConnectAsync(follower, "www.db.example"));
-        Assert.Matches("^200", await GetAsync(follower, "blog.db.example", "/db/query?level=none&q=SELECT+1"));
+        foreach (string path in (string[])["/db/query?level=none&q=SELECT+1", "/db/backup?noleader", "/status"])
+        {
+            Assert.Matches("^200", await GetAsync(follower, "blog.db.example", path));
+        }
+
+        (HttpMethod Method, string Path)[] needQuorum =
+        [
+            (HttpMethod.Get, "/db/query?q=SELECT+1&"),
+            (HttpMethod.Get, "/db/backup?"),
+            (HttpMethod.Get, "/api/v1/changes?"),
+            (HttpMethod.Post, "/db/execute?"),
+            (HttpMethod.Post, "/db/request?level=none&"),
+            (HttpMethod.Post, "/db/load?"),
+            (HttpMethod.Post, "/api/v1/tokens?"),
+            (HttpMethod.Post, "/api/v1/settings?"),
+        ];
+        foreach ((HttpMethod method, string path) in needQuorum)
+        {
+            string response = await follower.Client.AskAsync(
+                method,
+                $"{path}timeout=50ms",
+                headers: ("Host", "blog.db.example")
+            );
+            Assert.Matches("^503 .*can't look up the database", $"{response} for {path}");
+        }
 
         static async Task<SqliteServer> StartWithoutLeaderAsync()
         {
