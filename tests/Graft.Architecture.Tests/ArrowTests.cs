@@ -45,9 +45,15 @@ public sealed partial class ArrowTests
     public void A_project_never_names_what_points_to_it(string project)
     {
         string[] seen = [.. Repository.SeenBy(project), project];
+
+        // Graft.Network declares the results and exceptions that nodes and clients share in the namespace Graft.
+        string[] shared = seen.Contains("Graft.Network", StringComparer.Ordinal) ? ["Graft"] : [];
         string[] foreign =
         [
-            .. Repository.Arrows.Keys.Except([.. seen, .. seen.Select(Repository.NamespaceOf)], StringComparer.Ordinal),
+            .. Repository.Arrows.Keys.Except(
+                [.. seen, .. seen.Select(Repository.NamespaceOf), .. shared],
+                StringComparer.Ordinal
+            ),
         ];
 
         string[] files =

@@ -97,29 +97,13 @@ internal static class Repository
         ],
         ["Graft.Sql"] = ["Graft.Network", "Graft.Consensus"],
         ["Graft.Data.Core"] = ["Graft.Client", "Graft.Sql", "Graft.Network", "Graft.Consensus"],
-        ["Graft.Data"] =
-        [
-            "Graft.Data.Core",
-            "Graft.Client",
-            "Graft.Sqlite",
-            "Graft.Pages",
-            "Graft.Sql",
-            "Graft",
-            "Graft.Network",
-            "Graft.Storage",
-            "Graft.Consensus",
-        ],
+        ["Graft.Data"] = ["Graft.Data.Core", "Graft.Client", "Graft.Sql", "Graft.Network", "Graft.Consensus"],
         ["Graft.EntityFrameworkCore"] =
         [
-            "Graft.Data",
             "Graft.Data.Core",
             "Graft.Client",
-            "Graft.Sqlite",
-            "Graft.Pages",
             "Graft.Sql",
-            "Graft",
             "Graft.Network",
-            "Graft.Storage",
             "Graft.Consensus",
         ],
         ["Graft.Cli"] =
