@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Numerics;
 using System.Runtime.InteropServices;
 
@@ -8,8 +7,7 @@ namespace Graft.Consensus;
 /// <summary>
 /// Computes CRC-32C checksums (Castagnoli; RFC 3720 appendix B.4), with hardware acceleration where available.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Crc32C
+internal static class Crc32C
 {
     // Blocks of 240 bytes suit typical entries, and blocks of 3 KiB large ones. Combining the lanes costs as much as
     // processing 40 bytes.

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 
@@ -7,8 +6,7 @@ namespace Graft.Consensus;
 /// <summary>
 /// Asserts protocol invariants. The checks also run in release builds, because a wrong result is worse than a crash.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Invariant
+internal static class Invariant
 {
     /// <summary>Throws unless the condition holds.</summary>
     /// <exception cref="InvariantViolationException">

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Consensus;
 
 /// <summary>Thrown when the core reaches a state that the protocol rules out.</summary>
@@ -7,8 +5,7 @@ namespace Graft.Consensus;
 /// The core's output can no longer be trusted, so the host must exit the process without sending or writing anything
 /// more. The data on disk stays valid, because every vote and acknowledgement was durable before it was sent.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class InvariantViolationException : Exception
+internal sealed class InvariantViolationException : Exception
 {
     /// <summary>Creates the exception with a default message.</summary>
     public InvariantViolationException() { }

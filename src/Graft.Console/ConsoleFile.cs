@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using System.IO.Compression;
 using System.Security.Cryptography;
 
 namespace Graft.Pages;
 
 /// <summary>One static file of the web console, ready to be served.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConsoleFile
+internal sealed class ConsoleFile
 {
     private readonly Lazy<ReadOnlyMemory<byte>> _packed;
 

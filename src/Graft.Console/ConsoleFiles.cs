@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
@@ -13,8 +12,7 @@ namespace Graft.Pages;
 /// references its files by those paths, and modules import each other by relative paths. So a browser can cache them
 /// indefinitely, and fetches all of them again when one changes.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConsoleFiles
+internal sealed class ConsoleFiles
 {
     /// <summary>The name of the main page.</summary>
     public const string Index = "index.html";

@@ -7,7 +7,7 @@ namespace Graft.Network;
 /// Durations and limits must be positive. The <see cref="Endpoint"/> constructor rejects invalid or inconsistent
 /// values.
 /// </remarks>
-public sealed record EndpointOptions
+internal sealed record EndpointOptions
 {
     /// <summary>The ID of this node.</summary>
     public required NodeId Node { get; init; }

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>The protocol's hard limits, identical on both sides and listed in docs/internals/wire-format.md.</summary>
@@ -8,8 +6,7 @@ namespace Graft.Network;
 /// docs/internals/museum.md). The limits are not configurable, because a limit changed on only one side would reject
 /// frames that the other side considers valid.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class WireLimits
+internal static class WireLimits
 {
     /// <summary>
     /// The maximum size of a batch body, in bytes. One Raft message and its entries must fit: an entry can be 8 MiB,

@@ -18,7 +18,7 @@ public sealed class PlantedTests
         Assembly[] assemblies =
         [
             typeof(GraftNode).Assembly,
-            typeof(Endpoint).Assembly,
+            typeof(NodeAddress).Assembly,
             typeof(GraftClient).Assembly,
             typeof(SqliteStateMachine).Assembly,
         ];

@@ -21,7 +21,7 @@ internal static class PlantedBug
     [
         ReadList(typeof(RaftCore).Assembly),
         ReadList(typeof(WriteAheadLog).Assembly),
-        ReadList(typeof(Endpoint).Assembly),
+        ReadList(typeof(NodeAddress).Assembly),
         ReadList(typeof(GraftNode).Assembly),
         ReadList(typeof(GraftClient).Assembly),
         ReadList(typeof(PageHash).Assembly),

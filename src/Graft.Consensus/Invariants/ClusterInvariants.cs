@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Consensus;
 
 /// <summary>Checks the invariants that span all nodes and incarnations of a cluster, as a global observer.</summary>
@@ -19,8 +17,7 @@ namespace Graft.Consensus;
 /// The cost of a check is proportional to the changes since the previous call, not to the size of the state.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ClusterInvariants
+internal sealed class ClusterInvariants
 {
     private readonly SortedDictionary<Term, NodeId> _leaders = [];
     private readonly SortedDictionary<(NodeId Voter, Term Term), NodeId> _votes = [];

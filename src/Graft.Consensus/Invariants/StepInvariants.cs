@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Consensus;
 
 /// <summary>
@@ -10,8 +8,7 @@ namespace Graft.Consensus;
 /// one leader per term; leader append-only (thesis Figure 3.2); committed entries never change; and a node becomes
 /// leader only in the term in which it was a candidate.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StepInvariants
+internal sealed class StepInvariants
 {
     private Term _term;
     private NodeId? _votedFor;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Globalization;
 
 namespace Graft.Consensus;
@@ -25,8 +24,7 @@ namespace Graft.Consensus;
 /// change the disk format.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class MembershipCodec
+internal static class MembershipCodec
 {
     /// <summary>
     /// The maximum member count. Far larger than any real cluster, and limits the count that the decoder accepts.

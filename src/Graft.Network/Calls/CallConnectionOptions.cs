@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
 
 /// <summary>The caller's identity and the timeouts of an RPC connection.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CallConnectionOptions
+internal sealed record CallConnectionOptions
 {
     /// <summary>The expected cluster, or zero to accept any.</summary>
     public ClusterId Cluster { get; init; }

@@ -1,28 +1,23 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>
 /// A call that received no response. The derived type indicates whether the server may have received the request.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class CallException : IOException
+internal abstract class CallException : IOException
 {
     private protected CallException(string message)
         : base(message) { }
 }
 
 /// <summary>The request never left this process, and is safe to retry on the same node or another.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CallNotSentException : CallException
+internal sealed class CallNotSentException : CallException
 {
     internal CallNotSentException(string message)
         : base(message) { }
 }
 
 /// <summary>The outcome is unknown: the request may have been received and may take effect now or later.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CallUnansweredException : CallException
+internal sealed class CallUnansweredException : CallException
 {
     internal CallUnansweredException(string message)
         : base(message) { }

@@ -11,7 +11,7 @@ namespace Graft.Network;
 /// <param name="RetryAfter">
 /// The suggested delay before a retry, with millisecond precision, or zero for no suggestion.
 /// </param>
-public readonly record struct CallReply(ushort Status, ReadOnlyMemory<byte> Body, TimeSpan RetryAfter = default)
+internal readonly record struct CallReply(ushort Status, ReadOnlyMemory<byte> Body, TimeSpan RetryAfter = default)
 {
     /// <summary>
     /// Whether the request had no side effects. If so, a server without buffer space for this response may ask the

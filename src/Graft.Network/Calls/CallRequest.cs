@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Network;
 
 /// <summary>A request as received by the serving node.</summary>
-public sealed class CallRequest
+internal sealed class CallRequest
 {
     private readonly Outbox _outbox;
     private readonly ulong _id;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>
@@ -8,8 +6,7 @@ namespace Graft.Network;
 /// </summary>
 /// <remarks>Thread-safe.</remarks>
 /// <typeparam name="T">The result type.</typeparam>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SharedRun<T>
+internal sealed class SharedRun<T>
 {
     private readonly Lock _gate = new();
     private Task<T>? _running;

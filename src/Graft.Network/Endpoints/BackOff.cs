@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -11,8 +10,7 @@ namespace Graft.Network;
 /// <param name="min">The first delay, before jitter.</param>
 /// <param name="max">The maximum delay, before jitter.</param>
 /// <param name="random">The source of jitter.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BackOff(TimeSpan min, TimeSpan max, SeededRandom random)
+internal sealed class BackOff(TimeSpan min, TimeSpan max, SeededRandom random)
 {
     private TimeSpan _next;
 

@@ -10,7 +10,7 @@ namespace Graft.Network;
 /// Each loop runs on the scheduling context on which it was started: the context of the <see cref="StartAsync"/> call
 /// or, for a link, of the <see cref="Peer"/> call that created the link. In production there is no such context.
 /// </remarks>
-public sealed class Endpoint : IAsyncDisposable
+internal sealed class Endpoint : IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly SortedDictionary<NodeId, PeerLink> _links = [];

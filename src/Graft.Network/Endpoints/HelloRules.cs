@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Graft.Consensus;
 
@@ -7,8 +6,7 @@ namespace Graft.Network;
 /// <summary>
 /// The checks that every accepting node applies to a handshake, in order, before consulting the host's policy.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class HelloRules
+internal static class HelloRules
 {
     /// <summary>
     /// Validates a handshake against the acceptor: protocol versions, self-connection, expected node and cluster.

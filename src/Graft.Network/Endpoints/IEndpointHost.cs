@@ -7,7 +7,7 @@ namespace Graft.Network;
 /// Methods are called on connection loops, concurrently in production. An exception from <see cref="ServeAsync"/> fails
 /// only that request. An exception from another method is treated as a bug and reported through <see cref="Faulted"/>.
 /// </remarks>
-public interface IEndpointHost : IHelloPolicy
+internal interface IEndpointHost : IHelloPolicy
 {
     /// <summary>
     /// Delivers a message, which the host then owns. Must not block: enqueue the message in the group's inbox.

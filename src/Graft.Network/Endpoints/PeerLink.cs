@@ -12,7 +12,7 @@ namespace Graft.Network;
 /// <para>This connection receives only pongs. The peer's messages arrive on the connection that the peer opens.</para>
 /// </remarks>
 #pragma warning disable CA1001 // The token source has no timer or wait handle, and Close may run after the loop exits.
-public sealed class PeerLink
+internal sealed class PeerLink
 #pragma warning restore CA1001
 {
     private readonly Endpoint _endpoint;

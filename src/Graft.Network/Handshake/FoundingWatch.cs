@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 
 namespace Graft.Network;
 
@@ -11,8 +10,7 @@ namespace Graft.Network;
 /// A node that lost its disk and restarts with the original bootstrap options would create a second cluster at the same
 /// address. The former peers still dial that address, so the guard listens for longer than their reconnect delay.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class FoundingWatch
+internal static class FoundingWatch
 {
     // Allowance for timer latency and the handshake.
     private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);

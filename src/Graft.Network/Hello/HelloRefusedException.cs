@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>
 /// The remote side is reachable but rejected the connection, or is not the expected node. Only the handshake was sent.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HelloRefusedException : IOException
+internal sealed class HelloRefusedException : IOException
 {
     internal HelloRefusedException(NodeAddress address, HelloRefusal refusal)
         : base($"{address} rejected the connection: {refusal}")

@@ -5,7 +5,7 @@ namespace Graft.Network;
 /// <summary>
 /// A node's handshake policy: the information that the node presents, and which connections to accept.
 /// </summary>
-public interface IHelloPolicy
+internal interface IHelloPolicy
 {
     /// <summary>
     /// Gets this node's cluster, or zero while the cluster is unknown. Read for every inbound and outbound handshake.

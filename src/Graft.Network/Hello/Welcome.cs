@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Network;
 
 /// <summary>The handshake response: the acceptor's identity and the negotiated protocol.</summary>
-public sealed record Welcome
+internal sealed record Welcome
 {
     /// <summary>The newest protocol version that both sides support.</summary>
     public required ushort Version { get; init; }

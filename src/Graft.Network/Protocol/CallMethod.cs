@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>The RPC method numbers that a node serves. The values are part of the wire format.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class CallMethod
+internal static class CallMethod
 {
     /// <summary>
     /// Submits a command to the log. Request: <see cref="WriteCall"/>. Response: <see cref="WriteReply"/>.

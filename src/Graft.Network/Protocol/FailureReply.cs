@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Graft.Consensus;
 
@@ -15,8 +14,7 @@ namespace Graft.Network;
 /// <param name="Leader">The node to retry on, or null if there is no hint.</param>
 /// <param name="Write">Identifies the command whose outcome is unknown, if any.</param>
 /// <param name="Text">The error message. Truncated to 4,096 bytes on the wire.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct FailureReply(RejectReason Reason, NodeId? Leader, WriteId Write, string Text)
+internal readonly record struct FailureReply(RejectReason Reason, NodeId? Leader, WriteId Write, string Text)
 {
     private const byte HasLeader = 1;
     private const byte HasRefusal = 2;

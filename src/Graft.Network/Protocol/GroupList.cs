@@ -1,13 +1,11 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
 
 /// <summary>Encodes the response to <see cref="CallMethod.ListGroups"/>: group ids, 8 bytes each.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class GroupList
+internal static class GroupList
 {
     /// <summary>Serializes the group ids to their wire format.</summary>
     public static byte[] Encode(IReadOnlyCollection<GroupId> groups)

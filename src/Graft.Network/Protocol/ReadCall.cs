@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -11,8 +10,7 @@ namespace Graft.Network;
 /// </remarks>
 /// <param name="Consistency">The required consistency level.</param>
 /// <param name="Query">The query, or null to only wait until the consistency level is satisfied.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct ReadCall(ReadConsistency Consistency, ReadOnlyMemory<byte>? Query)
+internal readonly record struct ReadCall(ReadConsistency Consistency, ReadOnlyMemory<byte>? Query)
 {
     private const byte HasQuery = 1;
     private const int HeadMax = 2 + (2 * WireWriter.VarintBytesMax);

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
 
 /// <summary>Encodes the response to a successful read: <c>level u8 · applied varint · result: the rest</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ReadReply
+internal static class ReadReply
 {
     /// <summary>Serializes a query result to its wire format.</summary>
     public static byte[] Encode(in QueryResult result)

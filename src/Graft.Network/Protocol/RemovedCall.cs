@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -14,8 +13,7 @@ namespace Graft.Network;
 /// The addresses of the remaining members. A client or node that missed the change may know only the removed node, and
 /// can get these addresses from that node.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct RemovedCall(
+internal readonly record struct RemovedCall(
     LogIndex Index,
     bool ShallStop,
     ImmutableArray<(NodeId Node, string Address)> Successors

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>The statuses that a node returns for a call. The values are part of the wire format.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ReplyStatus
+internal static class ReplyStatus
 {
     /// <summary>The call succeeded. The body contains the result.</summary>
     public const ushort Done = 0;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -19,8 +18,7 @@ namespace Graft.Network;
 /// regular session.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SingleWrite
+internal static class SingleWrite
 {
     /// <summary>The maximum time by which the expiry may be ahead of the session clock.</summary>
     public static readonly TimeSpan LifetimeMax = TimeSpan.FromHours(1);

@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
 
 /// <summary>The command of <see cref="WriteForm.SkipEntry"/>: <c>index u64</c>.</summary>
 /// <param name="Entry">The index of the entry to skip. Must be positive.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SkipCommand(LogIndex Entry)
+internal readonly record struct SkipCommand(LogIndex Entry)
 {
     /// <summary>Serializes the command to the format used on the wire and in the log.</summary>
     public byte[] Encode()

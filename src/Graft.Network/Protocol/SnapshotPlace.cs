@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -9,8 +8,7 @@ namespace Graft.Network;
 /// </summary>
 /// <param name="Last">The last entry that the snapshot includes.</param>
 /// <param name="Bytes">The length of the snapshot file, or zero if unspecified.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SnapshotPlace(EntryId Last, long Bytes)
+internal readonly record struct SnapshotPlace(EntryId Last, long Bytes)
 {
     /// <summary>Serializes the identifier to its wire format.</summary>
     public byte[] Encode()

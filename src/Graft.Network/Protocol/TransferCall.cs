@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -7,8 +6,7 @@ namespace Graft.Network;
 /// The request body of <see cref="CallMethod.Transfer"/>: <c>flags u8 (bit 0: a target) · [target u64]</c>.
 /// </summary>
 /// <param name="Target">The new leader, or null to let the current leader choose.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct TransferCall(NodeId? Target)
+internal readonly record struct TransferCall(NodeId? Target)
 {
     /// <summary>Serializes the request to its wire format.</summary>
     public byte[] Encode()

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -7,8 +6,7 @@ namespace Graft.Network;
 /// Encodes the response to <see cref="CallMethod.Transfer"/>, which is carried inside a <see cref="WriteReply"/>:
 /// <c>target u64 · outcome u8</c>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TransferReply
+internal static class TransferReply
 {
     private const int Size = 9;
 

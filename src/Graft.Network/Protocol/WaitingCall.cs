@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Text;
 using Graft.Consensus;
 
@@ -14,8 +13,7 @@ namespace Graft.Network;
 /// query the node's status.
 /// </param>
 /// <param name="Others">The nodes that must first confirm that they have no data.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WaitingCall(bool ShallFound, ImmutableArray<NodeAddress> Others)
+internal readonly record struct WaitingCall(bool ShallFound, ImmutableArray<NodeAddress> Others)
 {
     /// <summary>
     /// The placeholder ID of every node that is waiting for a cluster and has no data, and thus no ID yet. A node that

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 
 namespace Graft.Network;
@@ -13,8 +12,7 @@ namespace Graft.Network;
 /// </param>
 /// <param name="Address">The node's advertised address.</param>
 /// <param name="Reason">A sentence that explains why the node is still waiting.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WaitingReply(bool IsFounding, ulong Life, string Address, string Reason)
+internal readonly record struct WaitingReply(bool IsFounding, ulong Life, string Address, string Reason)
 {
     private const int ReasonBytesMax = 4096;
 

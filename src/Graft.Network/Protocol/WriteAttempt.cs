@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>The outcome of one attempt to send a write.</summary>
@@ -7,8 +5,7 @@ namespace Graft.Network;
 /// An attempt is known to have had no effect only if the request was never sent or was explicitly rejected by a node.
 /// After any other failure, the outcome is unknown (bug I01 in docs/internals/museum.md).
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WriteAttempt
+internal readonly record struct WriteAttempt
 {
     /// <summary>The result, if the write was executed.</summary>
     public WriteResult? Result { get; private init; }

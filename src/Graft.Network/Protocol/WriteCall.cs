@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>The request body of <see cref="CallMethod.Write"/>.</summary>
@@ -12,8 +10,7 @@ namespace Graft.Network;
 /// <param name="Form">The kind of write.</param>
 /// <param name="Options">The session and sequence number. The deadline is that of the call.</param>
 /// <param name="Command">The command. After parsing, this is a slice of the request body.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct WriteCall(WriteForm Form, WriteOptions Options, ReadOnlyMemory<byte> Command)
+internal readonly record struct WriteCall(WriteForm Form, WriteOptions Options, ReadOnlyMemory<byte> Command)
 {
     /// <summary>The form that creates and deletes named groups. Only nodes may send it.</summary>
     internal const WriteForm NameForm = (WriteForm)13;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>Tracks the overall outcome of a write across its attempts.</summary>
@@ -16,8 +14,7 @@ namespace Graft.Network;
 /// <param name="mayBeDone">
 /// Whether another sender has already attempted the write under the same sequence number.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriteFate(string nothing, bool mayBeDone = false)
+internal sealed class WriteFate(string nothing, bool mayBeDone = false)
 {
     /// <summary>Whether any attempt may have been executed.</summary>
     public bool MayBeDone { get; private set; } = mayBeDone;

@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
 
 /// <summary>Encodes the response to a successful write: <c>index varint · result: the rest</c>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class WriteReply
+internal static class WriteReply
 {
     /// <summary>Serializes a write result to its wire format.</summary>
     public static byte[] Encode(in WriteResult result)

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>
@@ -18,8 +16,7 @@ namespace Graft.Network;
 /// </para>
 /// Thread-safe.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriteSession
+internal sealed class WriteSession
 {
     /// <summary>
     /// The maximum size of the inclusive range from the lowest to the highest outstanding sequence number.

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>Receives a fetched snapshot.</summary>
@@ -7,8 +5,7 @@ namespace Graft.Network;
 /// Methods are called on the fetch's loop, one at a time. An exception aborts the fetch and propagates to the code that
 /// started the fetch.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ISnapshotSink
+internal interface ISnapshotSink
 {
     /// <summary>
     /// Gets the offset to resume from, or zero for a new transfer. Read once, before the request is sent.

@@ -1,7 +1,7 @@
 namespace Graft.Network;
 
 /// <summary>A snapshot that another node fetches, exposed as opaque bytes.</summary>
-public interface ISnapshotSource : IDisposable
+internal interface ISnapshotSource : IDisposable
 {
     /// <summary>Gets the total size, in bytes.</summary>
     long TotalBytes { get; }

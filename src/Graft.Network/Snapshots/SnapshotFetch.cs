@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>The result of a fetch by <see cref="SnapshotFetcher"/>.</summary>
@@ -7,8 +5,7 @@ namespace Graft.Network;
 /// <param name="Refusal">The reason, if the fetch was refused.</param>
 /// <param name="Text">A one-sentence error message, or empty on success.</param>
 /// <param name="ReceivedBytes">The number of bytes that this fetch received.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SnapshotFetch(
+internal readonly record struct SnapshotFetch(
     SnapshotFetchOutcome Outcome,
     SnapshotRefusal Refusal,
     string Text,
@@ -16,8 +13,7 @@ public readonly record struct SnapshotFetch(
 );
 
 /// <summary>The outcome of a snapshot fetch.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotFetchOutcome
+internal enum SnapshotFetchOutcome
 {
     /// <summary>The sink has received every byte.</summary>
     Complete,

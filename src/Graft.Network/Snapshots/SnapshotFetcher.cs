@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Network;
@@ -7,8 +6,7 @@ namespace Graft.Network;
 /// <remarks>
 /// The total duration is not limited. A fetch continues as long as data arrives within the stall timeout.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotFetcher
+internal sealed class SnapshotFetcher
 {
     private readonly EndpointOptions _options;
     private readonly INetwork _network;

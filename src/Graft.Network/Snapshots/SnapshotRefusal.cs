@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>The reason that a node refuses to send a snapshot. The values are part of the wire format.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotRefusal : ushort
+internal enum SnapshotRefusal : ushort
 {
     /// <summary>The request was not refused.</summary>
     None = 0,

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.IO.Pipelines;
 
 namespace Graft.Network;
@@ -7,8 +6,7 @@ namespace Graft.Network;
 /// Adapts a connection accepted by another listener, such as a web server that shares the node's port, for
 /// <see cref="Endpoint.AcceptAsync"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PipeConnection : IConnection
+internal sealed class PipeConnection : IConnection
 {
     private readonly IDuplexPipe _pipe;
     private readonly Action _abort;

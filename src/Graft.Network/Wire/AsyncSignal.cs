@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Threading.Tasks.Sources;
 using Graft.Consensus;
 
@@ -12,8 +11,7 @@ namespace Graft.Network;
 /// May be set from any thread. The loop never resumes inside the call that sets the signal, but may run on the same
 /// thread afterward (see <see cref="LoopWork"/>). Unlike a semaphore, this class does not allocate for each wait.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AsyncSignal : IValueTaskSource, ILongWork
+internal sealed class AsyncSignal : IValueTaskSource, ILongWork
 {
     private readonly Lock _gate = new();
     private ManualResetValueTaskSourceCore<bool> _core = new() { RunContinuationsAsynchronously = true };

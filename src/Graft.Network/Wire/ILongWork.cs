@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>A work item that may take a long time, such as disk I/O or a state machine call.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ILongWork : IThreadPoolWorkItem
+internal interface ILongWork : IThreadPoolWorkItem
 {
     /// <summary>Whether other nodes are waiting for this work. Urgent work runs before non-urgent work.</summary>
     bool IsUrgent { get; }

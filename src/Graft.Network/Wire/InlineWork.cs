@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>
@@ -17,8 +15,7 @@ namespace Graft.Network;
 /// that same thread.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class InlineWork
+internal static class InlineWork
 {
     /// <summary>The stack size of the threads that may compile SQL.</summary>
     internal const int LargeStackBytes = 64 << 20;

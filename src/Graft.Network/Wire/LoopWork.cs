@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>
 /// The kind of work that a loop does between waits on an <see cref="AsyncSignal"/>, which determines where the loop may
 /// run.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LoopWork
+internal enum LoopWork
 {
     /// <summary>Arbitrary work. Runs on the thread pool or in the loop's context.</summary>
     Any,

@@ -11,7 +11,7 @@ namespace Graft.Network;
 /// A message has one owner at a time, on any thread. Neither the message nor the payloads may be used after
 /// <see cref="Release"/>.
 /// </remarks>
-public sealed class PeerMessage
+internal sealed class PeerMessage
 {
     // A message keeps an array of this size for reuse and rents larger ones. The shared pool alone retains fewer arrays
     // per size than a batch has messages.

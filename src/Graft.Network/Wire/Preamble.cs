@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Network;
 
 /// <summary>The first 8 bytes of a connection: <c>F7 47 52 46</c>, the connection kind, and three zeros.</summary>
@@ -7,8 +5,7 @@ namespace Graft.Network;
 /// The first byte cannot start an HTTP request (a letter), a TLS record (0x16) or valid UTF-8, so a listener that
 /// shares the port can identify the protocol from <see cref="MagicBytes"/> bytes.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Preamble
+internal static class Preamble
 {
     /// <summary>The number of bytes that <see cref="IsOurs"/> needs.</summary>
     public const int MagicBytes = 4;

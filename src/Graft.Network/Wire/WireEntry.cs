@@ -10,4 +10,4 @@ namespace Graft.Network;
 /// <param name="Payload">
 /// The payload. A received payload refers to the message's buffer and is valid until <see cref="PeerMessage.Release"/>.
 /// </param>
-public readonly record struct WireEntry(byte Kind, uint Checksum, bool IsHeaderOnly, ReadOnlyMemory<byte> Payload);
+internal readonly record struct WireEntry(byte Kind, uint Checksum, bool IsHeaderOnly, ReadOnlyMemory<byte> Payload);

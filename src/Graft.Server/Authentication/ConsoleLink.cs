@@ -1,11 +1,9 @@
-using System.ComponentModel;
 using Graft.Network;
 
 namespace Graft.Server;
 
 /// <summary>Creates login links for the web console.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class ConsoleLink
+internal static class ConsoleLink
 {
     /// <summary>Creates a login link for an operator who has the cluster secret. Doesn't contact any node.</summary>
     /// <param name="secret">The cluster secret.</param>

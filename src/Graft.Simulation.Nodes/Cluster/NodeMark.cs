@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Nodes;
 
 /// <summary>
 /// Rare events that should occur at least once over many seeds. An event that never occurs is a gap in test coverage.
 /// </summary>
 /// <remarks>The events that nodes write to their host's log are also counted, by event name.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum NodeMark
+internal enum NodeMark
 {
     /// <summary>A write with an unknown outcome turned out to have been applied.</summary>
     UnknownWasDone,

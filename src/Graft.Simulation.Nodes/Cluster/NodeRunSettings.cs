@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Simulation.Disks;
 
 namespace Graft.Simulation.Nodes;
@@ -7,8 +6,7 @@ namespace Graft.Simulation.Nodes;
 /// Settings for running a seed. They control the length of the run and which faults are omitted. The seed determines
 /// everything else.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeRunSettings
+internal sealed class NodeRunSettings
 {
     /// <summary>The length of the first phase, which injects faults, in simulated seconds.</summary>
     public int Seconds { get; init; } = 20;

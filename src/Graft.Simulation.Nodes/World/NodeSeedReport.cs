@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Nodes;
 
 /// <summary>The result of running one seed of the whole-node simulation.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeSeedReport
+internal sealed class NodeSeedReport
 {
     /// <summary>The seed.</summary>
     public required ulong Seed { get; init; }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Simulation.Nodes;
@@ -7,8 +6,7 @@ namespace Graft.Simulation.Nodes;
 /// Simulates whole nodes and their callers for one seed: first with injected faults, then with the cluster healed.
 /// </summary>
 /// <remarks>docs/internals/simulation.md describes the scenarios and the checks.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeWorld
+internal sealed class NodeWorld
 {
     private readonly NodeRunSettings _settings;
     private readonly NodeWorldOptions _options;

@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Core;
 
 /// <summary>
 /// The faults and operator requests of the first phase. Each seed selects which kinds occur and how often.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum FaultKind
+internal enum FaultKind
 {
     Loss,
     Duplication,

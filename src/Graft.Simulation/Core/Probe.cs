@@ -1,12 +1,9 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Core;
 
 /// <summary>
 /// Rare code paths that a long run must cover. A probe that is never hit reveals a blind spot in the generator.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum Probe
+internal enum Probe
 {
     LeaderElected,
     LeaderElectedByTransfer,

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Simulation.Core;
@@ -12,8 +11,7 @@ namespace Graft.Simulation.Core;
 /// one. A crash may keep any prefix of the pending writes, so a claim must hold for every prefix. For example, a
 /// truncation that reaches the disk without the writes after it would revoke an acknowledged entry.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class PromiseCheck
+internal static class PromiseCheck
 {
     /// <param name="message">The message about to be sent.</param>
     /// <param name="core">The sender.</param>

@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Core;
 
 /// <summary>
 /// Settings for running a seed. They control the length of the run and whether it may include the data loss phases. The
 /// seed determines everything else.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RunSettings
+internal sealed class RunSettings
 {
     /// <summary>Whether machines lose their stored data after the cluster has settled.</summary>
     public bool HasLosses { get; init; } = true;

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Core;
 
 /// <summary>The result of running one seed.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SeedReport
+internal sealed class SeedReport
 {
     public required ulong Seed { get; init; }
 

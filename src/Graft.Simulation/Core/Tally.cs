@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Core;
 
 /// <summary>
 /// Counts how often each rare path was hit and each fault was injected. Totals over many seeds reveal the paths and
 /// faults that were never exercised.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class Tally
+internal sealed class Tally
 {
     private readonly long[] _probes = new long[Enum.GetValues<Probe>().Length];
     private readonly long[] _faults = new long[Enum.GetValues<FaultKind>().Length];

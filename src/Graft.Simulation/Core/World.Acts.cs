@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 // The second phase: faults stop, and the cluster must recover on its own.
-public sealed partial class World
+internal sealed partial class World
 {
     private readonly bool[] _isChosen = new bool[SlotsMax];
     private readonly SimulationPhase _act = new();

@@ -4,7 +4,7 @@ namespace Graft.Simulation.Core;
 
 // The fault atlas: limits permanent data loss to an amount that the remaining nodes can repair. Beyond that limit,
 // stalling or losing data would be legitimate, and nothing could be checked.
-public sealed partial class World
+internal sealed partial class World
 {
     /// <summary>
     /// Whether this node's disk may lose data. Every other relevant machine must be up and intact. In every

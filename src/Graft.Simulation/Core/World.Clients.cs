@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 // Simulated clients and operators. They see nodes from the outside, guess which is the leader, and often guess wrong.
-public sealed partial class World
+internal sealed partial class World
 {
     private const ulong LeaseBit = 1UL << 63;
 

@@ -4,7 +4,7 @@ namespace Graft.Simulation.Core;
 
 // Directed faults: combinations that the worst known Raft bugs required, and that random faults rarely produce. Each
 // scenario is fixed, but its details are still random.
-public sealed partial class World
+internal sealed partial class World
 {
     private void Direct()
     {

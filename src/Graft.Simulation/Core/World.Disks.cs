@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 // Disks that complete writes late, out of order or not at all for a while, and snapshot transfers between nodes.
-public sealed partial class World
+internal sealed partial class World
 {
     private const long ImageBytes = 1 << 16;
 

@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 // The requests that clients and operators make through a node's host, and their results.
-public sealed partial class World
+internal sealed partial class World
 {
     private ulong _nextRead;
 

@@ -5,7 +5,7 @@ namespace Graft.Simulation.Core;
 // The third phase: machines lose their data one at a time, and recover from the other nodes. Then power fails, and some
 // machines don't return. Finally, some runs lose more data than a cluster can tolerate, and require only that the
 // cluster acknowledges nothing incorrect.
-public sealed partial class World
+internal sealed partial class World
 {
     /// <summary>Starts the next scenario after the cluster has settled. Returns false if there is none left.</summary>
     private bool TryStartNextScenario()

@@ -4,7 +4,7 @@ namespace Graft.Simulation.Core;
 
 // The liveness guarantee, checked continuously: a majority that is up, connected and intact, and includes a node with
 // all committed entries, has a leader.
-public sealed partial class World
+internal sealed partial class World
 {
     // Generous, because campaigns fail more often with lossy, slow links and late timers and disks.
     private const int TimeoutsDuringFaults = 60;

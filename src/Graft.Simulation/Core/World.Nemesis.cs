@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 // The first phase: a sequence of faults and operator requests, chosen by the seed's weights.
-public sealed partial class World
+internal sealed partial class World
 {
     private ulong _partition;
 

@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 // Feeds one input at a time to a core, and processes the core's output.
-public sealed partial class World
+internal sealed partial class World
 {
     private void Step(SimNode node, in SimEvent e)
     {

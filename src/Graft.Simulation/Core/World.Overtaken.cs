@@ -5,7 +5,7 @@ namespace Graft.Simulation.Core;
 // A scenario in which a follower's log overtakes an incoming snapshot. The snapshot must be offered while the log lacks
 // the snapshot's last entry, and installed when the log extends past that entry but the follower doesn't yet know that
 // the entry is committed. This requires four delays, each as long as the others allow.
-public sealed partial class World
+internal sealed partial class World
 {
     private readonly HeldAppends _held = new();
 

@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Simulation.Core;
 
 // Records coverage probes, and checks the rules that are only observable as events occur.
-public sealed partial class World
+internal sealed partial class World
 {
     private void RecordOutcome(SimNode node, CoreNode host, in Message m, StepOutcome outcome)
     {

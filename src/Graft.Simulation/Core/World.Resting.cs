@@ -4,7 +4,7 @@ namespace Graft.Simulation.Core;
 
 // A host's obligations to quiesced cores: track which peers are alive, report that on request, and wake the core when a
 // peer goes silent, restarts or returns.
-public sealed partial class World
+internal sealed partial class World
 {
     private void TrackQuiescence(SimNode node, CoreNode host)
     {

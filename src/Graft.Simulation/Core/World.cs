@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Graft.Consensus;
 
@@ -19,8 +18,7 @@ namespace Graft.Simulation.Core;
 /// stream doesn't shift the others.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class World
+internal sealed partial class World
 {
     /// <summary>The maximum number of machines over a world's lifetime.</summary>
     internal const int SlotsMax = 24;

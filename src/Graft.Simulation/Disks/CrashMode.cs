@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Disks;
 
 /// <summary>Determines which unflushed changes survive a power loss.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum CrashMode
+internal enum CrashMode
 {
     /// <summary>
     /// One of the other three modes, chosen at random. The extremes find bugs that the random mode misses.

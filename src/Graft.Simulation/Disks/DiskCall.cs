@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Disks;
 
 /// <summary>The kinds of disk call, for counting calls and scheduling faults.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum DiskCall
+internal enum DiskCall
 {
     CreateDirectory,
     ListFiles,

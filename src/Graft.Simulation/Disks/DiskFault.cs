@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Disks;
 
 /// <summary>The faults that can be injected into a disk call.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum DiskFault
+internal enum DiskFault
 {
     /// <summary>No fault.</summary>
     None,

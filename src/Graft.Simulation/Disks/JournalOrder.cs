@@ -1,13 +1,10 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Disks;
 
 /// <summary>
 /// Determines which subsets of the pending metadata can survive a power loss. In both modes, any subset of the data can
 /// survive.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum JournalOrder
+internal enum JournalOrder
 {
     /// <summary>
     /// A prefix of each directory's name changes and of each file's length changes survives, and a move between

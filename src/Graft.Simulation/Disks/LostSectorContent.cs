@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Disks;
 
 /// <summary>The content that a lost sector reads as.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LostSectorContent
+internal enum LostSectorContent
 {
     Zeros,
 

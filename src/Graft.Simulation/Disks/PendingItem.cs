@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Disks;
 
 /// <summary>One change that may or may not survive a power loss.</summary>
@@ -9,8 +7,7 @@ namespace Graft.Simulation.Disks;
 /// <param name="Offset">The offset of the data.</param>
 /// <param name="Bytes">The size of the data, or the new length for a length change.</param>
 /// <param name="Sectors">The number of sectors that can survive independently, or 1 if the item can't be torn.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct PendingItem(
+internal readonly record struct PendingItem(
     int Index,
     PendingKind Kind,
     string Path,

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Disks;
 
 /// <summary>The kinds of change that can be pending.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum PendingKind
+internal enum PendingKind
 {
     /// <summary>File data. This is the only kind that can be torn.</summary>
     Data,

@@ -3,7 +3,7 @@ using Graft.Consensus;
 namespace Graft.Simulation.Disks;
 
 /// <summary><content>Process death and power loss, and forks for trying several outcomes.</content></summary>
-public sealed partial class SimulatedDisk
+internal sealed partial class SimulatedDisk
 {
     private delegate void Decision(PendingItem item, Span<bool> kept);
 

@@ -1,7 +1,7 @@
 namespace Graft.Simulation.Disks;
 
 /// <summary><content>Lets tests inspect and corrupt the disk's content directly.</content></summary>
-public sealed partial class SimulatedDisk
+internal sealed partial class SimulatedDisk
 {
     /// <summary>The paths of the files that would exist after a power loss that discards all pending changes.</summary>
     public IReadOnlyList<string> DurableFiles => Paths(isDurable: true);

@@ -4,7 +4,7 @@ using Graft.Storage;
 namespace Graft.Simulation.Disks;
 
 /// <summary><content>Fault injection, call counting and space accounting.</content></summary>
-public sealed partial class SimulatedDisk
+internal sealed partial class SimulatedDisk
 {
     private static readonly int CallKinds = Enum.GetValues<DiskCall>().Length;
     private static readonly int FaultKinds = Enum.GetValues<DiskFault>().Length;

@@ -3,7 +3,7 @@ using Graft.Storage;
 namespace Graft.Simulation.Disks;
 
 /// <summary><content>Operations on open files, and the path from the cache to durable storage.</content></summary>
-public sealed partial class SimulatedDisk
+internal sealed partial class SimulatedDisk
 {
     private byte[] _zeros = [];
 

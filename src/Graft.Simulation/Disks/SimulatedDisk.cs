@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 using Graft.Storage;
 
@@ -39,8 +38,7 @@ namespace Graft.Simulation.Disks;
 /// Not thread-safe, because a simulation is single-threaded.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class SimulatedDisk : IDisk
+internal sealed partial class SimulatedDisk : IDisk
 {
     /// <summary>The quota cost of a file or directory itself, in bytes.</summary>
     public const int BytesPerName = 512;

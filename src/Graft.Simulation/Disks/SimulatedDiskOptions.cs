@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Disks;
 
 /// <summary>The characteristics of the simulated disk and file system.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SimulatedDiskOptions
+internal sealed class SimulatedDiskOptions
 {
     /// <summary>The granularity of torn writes, in bytes. Must be positive, and is typically 512 or 4096.</summary>
     /// <remarks>

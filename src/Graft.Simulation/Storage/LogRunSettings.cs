@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Storage;
 
 /// <summary>Settings for running a seed of the log simulation.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogRunSettings
+internal sealed class LogRunSettings
 {
     /// <summary>Whether some seeds also corrupt the medium. This changes the history that a seed produces.</summary>
     public bool AllowsRot { get; init; }

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Simulation.Storage;
 
 /// <summary>The result of running one seed of the log simulation.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogSeedReport
+internal sealed class LogSeedReport
 {
     /// <summary>The seed.</summary>
     public required ulong Seed { get; init; }

@@ -4,7 +4,7 @@ using Graft.Simulation.Disks;
 namespace Graft.Simulation.Storage;
 
 /// <summary><content>Process termination and media corruption.</content></summary>
-public sealed partial class LogWorld
+internal sealed partial class LogWorld
 {
     private void PlanFault()
     {

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using Graft.Consensus;
 using Graft.Simulation.Disks;
@@ -10,8 +9,7 @@ namespace Graft.Simulation.Storage;
 /// Simulates a write-ahead log on a faulty disk for one seed, and checks every step against a reference model.
 /// </summary>
 /// <remarks>docs/internals/storage-testing.md describes the scenarios and the checks.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class LogWorld
+internal sealed partial class LogWorld
 {
     private readonly LogWorldOptions _options;
     private readonly Action<string>? _trace;

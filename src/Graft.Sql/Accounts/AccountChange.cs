@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using Graft.Network;
 
 namespace Graft.Sqlite;
 
 /// <summary>A change to the accounts. It applies only if the account list is still at the expected revision.</summary>
 /// <param name="Expected">The expected <see cref="AccountList.Revision"/>.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record AccountChange(ulong Expected)
+internal abstract record AccountChange(ulong Expected)
 {
     /// <summary>Creates or updates an account.</summary>
     /// <param name="Expected">The expected revision of the account list.</param>

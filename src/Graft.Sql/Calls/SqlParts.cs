@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Sqlite;
@@ -9,8 +8,7 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// A cluster rejects multi-part requests until all members run a release that supports them.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SqlParts
+internal static class SqlParts
 {
     /// <summary>The maximum size of a multi-part request, in bytes.</summary>
     public const int CommandBytesMax = CommandParts.BytesMax;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Sqlite;
@@ -7,8 +6,7 @@ namespace Graft.Sqlite;
 /// Encodes requests and queries, and decodes their results, for use with a <c>GraftClient</c> or an embedded
 /// <c>GraftGroup</c>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SqlWire
+internal static class SqlWire
 {
     /// <summary>Encodes a request as a command for a write.</summary>
     /// <param name="request">

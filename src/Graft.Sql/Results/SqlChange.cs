@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Sqlite;
 
 /// <summary>The result of a statement that returns no columns.</summary>
@@ -10,5 +8,4 @@ namespace Graft.Sqlite;
 /// <param name="LastRowId">
 /// The rowid of the last row inserted so far in this request, or zero before the first insert.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SqlChange(int Item, long RowsAffected, long LastRowId) : SqlResult(Item);
+internal sealed record SqlChange(int Item, long RowsAffected, long LastRowId) : SqlResult(Item);

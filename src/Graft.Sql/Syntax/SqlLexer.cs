@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 
 namespace Graft.Sqlite;
@@ -11,8 +10,7 @@ namespace Graft.Sqlite;
 /// Works on UTF-8 bytes or UTF-16 chars. The results of writes under released SQL rule sets, including their step
 /// costs, depend on this lexer, so its behavior must never change.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SqlLexer
+internal static class SqlLexer
 {
     /// <summary>
     /// Returns the end of the token that starts at a position. Each whitespace or punctuation character is a separate

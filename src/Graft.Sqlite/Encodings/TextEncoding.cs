@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Text;
 
 namespace Graft.Sqlite;
@@ -10,8 +9,7 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <param name="Encoding">The encoding, which throws on invalid bytes.</param>
 /// <param name="Name">The display name.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TextEncoding(Encoding Encoding, string Name)
+internal sealed record TextEncoding(Encoding Encoding, string Name)
 {
     private const int BlockBytes = 1 << 18;
 

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.ComponentModel;
 using System.Text;
 using System.Text.Unicode;
 
@@ -12,8 +11,7 @@ namespace Graft.Sqlite;
 /// <remarks>
 /// The data is only read. However, a WAL left by an application that exited early may be checkpointed into the file.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DatabaseFile : IDisposable
+internal sealed class DatabaseFile : IDisposable
 {
     private const int ChunkBytes = 64 * 1024;
 

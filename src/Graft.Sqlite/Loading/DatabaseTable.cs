@@ -1,9 +1,6 @@
-using System.ComponentModel;
-
 namespace Graft.Sqlite;
 
 /// <summary>A table in a database file.</summary>
 /// <param name="Name">The table's name.</param>
 /// <param name="Rows">The number of rows.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DatabaseTable(string Name, long Rows);
+internal sealed record DatabaseTable(string Name, long Rows);

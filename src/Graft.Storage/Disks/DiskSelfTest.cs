@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Text;
 using Microsoft.Win32.SafeHandles;
 
@@ -21,8 +20,7 @@ namespace Graft.Storage;
 /// cannot fsync directories.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class DiskSelfTest
+internal static class DiskSelfTest
 {
     private const string FileName = "self-test";
 

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Storage;
 
 /// <summary>The result of a <see cref="DiskSelfTest"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class DiskSelfTestResult
+internal sealed class DiskSelfTestResult
 {
     private readonly bool _isComplete;
 

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Numerics;
 using Graft.Consensus;
 
@@ -9,8 +8,7 @@ namespace Graft.Storage;
 /// The checksum is verified on receipt, during recovery and on every read from disk. Never recompute the checksum of an
 /// entry received from elsewhere, because that would hide any corruption in transit (H17 in docs/internals/museum.md).
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class EntryChecksum
+internal static class EntryChecksum
 {
     /// <summary>
     /// The CRC-32C of the entry's index, term, kind and payload (docs/internals/storage-format.md, 2.2).

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -21,8 +20,7 @@ namespace Graft.Storage;
 /// commit.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record GroupRestore(RestoredState State, LogWrite? First, ImmutableArray<string> Notes)
+internal sealed record GroupRestore(RestoredState State, LogWrite? First, ImmutableArray<string> Notes)
 {
     /// <summary>Restores a group from its recovered log and the newest valid snapshot in the store.</summary>
     /// <param name="id">The group.</param>

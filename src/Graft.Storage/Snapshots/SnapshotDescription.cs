@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -10,8 +9,7 @@ namespace Graft.Storage;
 /// <param name="ContentBytes">The size of the state machine's data, in bytes.</param>
 /// <param name="ChunkBytes">The number of content bytes in every chunk but the last.</param>
 /// <param name="Chunks">The number of chunks.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotDescription(
+internal sealed record SnapshotDescription(
     ClusterId Cluster,
     GroupId Group,
     Snapshot Snapshot,

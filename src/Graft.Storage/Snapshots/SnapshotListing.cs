@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -6,5 +5,4 @@ namespace Graft.Storage;
 /// <summary>One snapshot of a group, as identified by the file name.</summary>
 /// <param name="Last">The last entry that the snapshot covers.</param>
 /// <param name="Verdict">The result of verifying the snapshot.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotListing(EntryId Last, SnapshotVerdict Verdict);
+internal sealed record SnapshotListing(EntryId Last, SnapshotVerdict Verdict);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -14,8 +13,7 @@ namespace Graft.Storage;
 /// discarded entirely.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotReader : IDisposable
+internal sealed class SnapshotReader : IDisposable
 {
     private const long None = -2;
     private const long HeaderUnit = -1;

@@ -1,21 +1,17 @@
-using System.ComponentModel;
-
 namespace Graft.Storage;
 
 /// <summary>The result of receiving one piece of a snapshot.</summary>
 /// <param name="Outcome">Whether the piece was accepted.</param>
 /// <param name="ResumeOffset">The offset at which the next piece must start, whatever the outcome.</param>
 /// <param name="Fault">The verification failure, if there was one.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct SnapshotReceipt(SnapshotReceiptOutcome Outcome, long ResumeOffset, SnapshotFault? Fault)
+internal readonly record struct SnapshotReceipt(SnapshotReceiptOutcome Outcome, long ResumeOffset, SnapshotFault? Fault)
 {
     /// <summary>Whether the whole piece was accepted.</summary>
     public bool IsAccepted => Outcome == SnapshotReceiptOutcome.Accepted;
 }
 
 /// <summary>The outcome of passing a piece of a snapshot to a <see cref="SnapshotReceiver"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SnapshotReceiptOutcome
+internal enum SnapshotReceiptOutcome
 {
     /// <summary>
     /// The whole piece was accepted. Any header, chunk or footer that the piece completed is verified and written.

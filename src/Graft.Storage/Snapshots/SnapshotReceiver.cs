@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -14,8 +13,7 @@ namespace Graft.Storage;
 /// <see cref="SnapshotStore.OpenReceive"/> resumes.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotReceiver : IDisposable
+internal sealed class SnapshotReceiver : IDisposable
 {
     private const int ReadBytes = 64 * 1024;
     private const long NoOffset = -1;

@@ -5,7 +5,7 @@ using Graft.Consensus;
 namespace Graft.Storage;
 
 /// <summary><content>Lists snapshots, selects the one to start from, and prunes old ones.</content></summary>
-public sealed partial class SnapshotStore
+internal sealed partial class SnapshotStore
 {
     /// <summary>
     /// Lists a group's snapshots, newest first. Reads and verifies each one completely, and changes nothing.

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -14,8 +13,7 @@ namespace Graft.Storage;
 /// that exception again. Reading still works.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class SnapshotStore
+internal sealed partial class SnapshotStore
 {
     /// <summary>
     /// The default number of content bytes per chunk. With its header, a chunk exactly fills a pooled 256 KiB buffer.

@@ -1,11 +1,9 @@
 using System.Buffers;
-using System.ComponentModel;
 
 namespace Graft.Storage;
 
 /// <summary>Inspects a snapshot file at any path, without modifying it.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SnapshotTools
+internal static class SnapshotTools
 {
     // The size of each disk read, which is independent of the snapshot's chunk size.
     private const int ReadBytes = 64 * 1024;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -7,8 +6,7 @@ namespace Graft.Storage;
 /// Writes a snapshot as the state machine streams it. The snapshot does not exist until <see cref="Complete"/> returns.
 /// </summary>
 /// <remarks>Not thread-safe. If disposed without <see cref="Complete"/>, it deletes the partial file.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SnapshotWriter : IDisposable
+internal sealed class SnapshotWriter : IDisposable
 {
     private readonly SnapshotFile _file;
     private readonly SnapshotHeader _header;

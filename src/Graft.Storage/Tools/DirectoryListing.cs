@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -13,8 +12,7 @@ namespace Graft.Storage;
 /// The last process that locked the directory, or null if none has. That process may or may not still be running. A
 /// tool that inspects a directory in use may report a write in progress as torn.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DirectoryListing(
+internal sealed record DirectoryListing(
     ClusterId? Cluster,
     NodeId? Node,
     uint Incarnation,

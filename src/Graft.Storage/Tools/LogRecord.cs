@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Graft.Consensus;
@@ -19,8 +18,7 @@ namespace Graft.Storage;
 /// The problem and the violated rule (docs/internals/storage-format.md, section 3); empty for a valid record.
 /// </param>
 /// <param name="Body">The body.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogRecord(
+internal sealed record LogRecord(
     string Segment,
     long Offset,
     ulong Sequence,

@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Storage;
 
 /// <summary>The result of verifying a whole log.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LogState
+internal enum LogState
 {
     /// <summary>The log is intact.</summary>
     Sound,

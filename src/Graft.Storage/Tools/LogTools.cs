@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
-using System.ComponentModel;
 using System.Globalization;
 using System.Text;
 using Graft.Consensus;
@@ -25,8 +24,7 @@ namespace Graft.Storage;
 /// on such a directory.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LogTools
+internal static class LogTools
 {
     private const string Directory = "log";
     private const int IdentitySlot = 4096;

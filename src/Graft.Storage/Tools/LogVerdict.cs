@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 
 namespace Graft.Storage;
 
@@ -18,8 +17,7 @@ namespace Graft.Storage;
 /// <param name="Segments">The number of needed segments.</param>
 /// <param name="Records">The number of records read from them.</param>
 /// <param name="Bytes">The number of bytes read from them.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogVerdict(
+internal sealed record LogVerdict(
     LogState State,
     string Explanation,
     ImmutableArray<RecoveredGroup> Groups,

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -17,8 +16,7 @@ namespace Graft.Storage;
 /// <param name="Entries">
 /// The lowest and highest index of each group's entries in the file, including truncated ones.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SegmentListing(
+internal sealed record SegmentListing(
     string Name,
     ulong? Number,
     long Bytes,

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.InteropServices;
 
 namespace Graft.Storage;
@@ -20,8 +19,7 @@ namespace Graft.Storage;
 /// caller's thread, so that the batch is ready as soon as the disk is free.
 /// </para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class BatchWriter
+internal sealed class BatchWriter
 {
     // The bytes of spare segment preallocated between batches for each byte written, so that a spare is ready before it
     // is needed.

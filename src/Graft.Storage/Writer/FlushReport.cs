@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Storage;
 
 /// <summary>Statistics for one batch that was written and fsynced.</summary>
@@ -7,5 +5,4 @@ namespace Graft.Storage;
 /// <param name="Bytes">The number of bytes written.</param>
 /// <param name="Writes">The number of writes that became durable.</param>
 /// <param name="Entries">The number of entries in those writes.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct FlushReport(TimeSpan Elapsed, long Bytes, int Writes, int Entries);
+internal readonly record struct FlushReport(TimeSpan Elapsed, long Bytes, int Writes, int Entries);

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Storage;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace Graft.Storage;
 /// result.
 /// </summary>
 /// <param name="time">The clock to measure with.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FlushWatch(TimeProvider time)
+internal sealed class FlushWatch(TimeProvider time)
 {
     private long _lastTicks = -1;
     private long _pendingBytes;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Storage;
 
 /// <summary>
@@ -7,8 +5,7 @@ namespace Graft.Storage;
 /// notifier thread. <see cref="Durable"/> is called for one write at a time, in flush order. Other writes wait
 /// meanwhile, so record the outcome, submit any follow-up writes, and return quickly.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface ILogCompletion
+internal interface ILogCompletion
 {
     /// <summary>Called when the whole write is durable, as <paramref name="token"/> proves.</summary>
     void Durable(LogWrite write, FlushToken token);

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Graft.Storage;
 
 /// <summary>Runs a <see cref="BatchWriter"/>, and so the log's disk writes, on a dedicated thread.</summary>
@@ -7,8 +5,7 @@ namespace Graft.Storage;
 /// On a shared thread, a blocking fsync would delay heartbeats (docs/internals/storage-format.md, section 2). The
 /// <see cref="BatchWriter"/> makes all decisions about batches and completions; this class only manages the thread.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LogWriter : IDisposable
+internal sealed class LogWriter : IDisposable
 {
     private readonly BatchWriter _batches;
     private readonly Thread _thread;

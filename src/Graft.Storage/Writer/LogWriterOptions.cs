@@ -1,10 +1,7 @@
-using System.ComponentModel;
-
 namespace Graft.Storage;
 
 /// <summary>Options for a log's writer.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LogWriterOptions
+internal sealed record LogWriterOptions
 {
     /// <summary>
     /// How long the log must be idle before a mark (an empty batch that proves the last batch durable) is written. A

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Graft.Consensus;
 
 namespace Graft.Storage;
@@ -21,8 +20,7 @@ namespace Graft.Storage;
 /// </para>
 /// <para>Not thread-safe.</para>
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RefusedWrites
+internal sealed class RefusedWrites
 {
     private readonly SortedDictionary<GroupId, (LogWrite First, LogIndex Untouched)> _groups = [];
 

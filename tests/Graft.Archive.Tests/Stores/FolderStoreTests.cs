@@ -214,7 +214,7 @@ public sealed class FolderStoreTests : IDisposable
     [Theory]
     [InlineData(DiskFault.NoSpace, ArchiveError.Full, "No space left")]
     [InlineData(DiskFault.Fail, ArchiveError.Away, "Check the disk")]
-    public async Task A_failure_says_what_to_do(DiskFault fault, object error, string advice)
+    internal async Task A_failure_says_what_to_do(DiskFault fault, object error, string advice)
     {
         var disk = new SimulatedDisk(new SeededRandom(1));
         disk.FailCall(DiskCall.Write, 1, fault);

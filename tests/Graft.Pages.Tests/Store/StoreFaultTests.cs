@@ -19,7 +19,7 @@ public sealed class StoreFaultTests
     [Trait("Tier", "All")]
     [InlineData(JournalOrder.Ordered)]
     [InlineData(JournalOrder.Adversarial)]
-    public void Power_may_be_lost_in_any_call_with_any_subset_of_pending_writes(JournalOrder order) =>
+    internal void Power_may_be_lost_in_any_call_with_any_subset_of_pending_writes(JournalOrder order) =>
         ForEachDeath(order, driver =>
         {
             // The default tier checks every seventh outcome, starting with a different one at each call.
@@ -50,7 +50,7 @@ public sealed class StoreFaultTests
     [InlineData(DiskCall.Rename)]
     [InlineData(DiskCall.Delete)]
     [InlineData(DiskCall.Read)]
-    public void Any_call_may_fail(DiskCall call) =>
+    internal void Any_call_may_fail(DiskCall call) =>
         ForEachFault(call, DiskFault.Fail, StoreDriver.Small(512), (driver, failure) =>
         {
             bool isLost = failure?.IsStateLost == true;
@@ -96,7 +96,7 @@ public sealed class StoreFaultTests
     [InlineData(DiskCall.SetLength)]
     [InlineData(DiskCall.Create)]
     [InlineData(DiskCall.Rename)]
-    public void A_call_that_finds_no_space_is_repeated(DiskCall call) =>
+    internal void A_call_that_finds_no_space_is_repeated(DiskCall call) =>
         ForEachFault(
             call,
             DiskFault.NoSpace,

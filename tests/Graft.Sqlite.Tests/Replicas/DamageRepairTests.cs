@@ -144,7 +144,7 @@ public sealed class DamageRepairTests
     [InlineData(DiskCall.Write, 20)]
     [InlineData(DiskCall.Rename, 1)]
     [InlineData(DiskCall.Rename, 3)]
-    public void A_failed_attempt_is_repeated_and_shows_no_old_data(DiskCall call, int number) =>
+    internal void A_failed_attempt_is_repeated_and_shows_no_old_data(DiskCall call, int number) =>
         Play(ReplicationMode.Effects, 1, async () =>
         {
             await DamageAsync("a");

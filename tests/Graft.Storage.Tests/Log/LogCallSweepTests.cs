@@ -16,7 +16,7 @@ public sealed class LogCallSweepTests
     [Theory]
     [InlineData(JournalOrder.Ordered)]
     [InlineData(JournalOrder.Adversarial)]
-    public void Power_may_be_lost_in_any_call_with_any_subset_of_pending_writes(JournalOrder journal)
+    internal void Power_may_be_lost_in_any_call_with_any_subset_of_pending_writes(JournalOrder journal)
     {
         int outcomes = 0;
         long calls = ForEachDeath(journal, (driver, at) =>
@@ -59,7 +59,7 @@ public sealed class LogCallSweepTests
     [InlineData(DiskCall.Lock)]
     [InlineData(DiskCall.ListFiles)]
     [InlineData(DiskCall.FileExists)]
-    public void Any_call_may_be_denied(DiskCall call) => ForEachFault(call, DiskFault.Deny, (_, _) => { });
+    internal void Any_call_may_be_denied(DiskCall call) => ForEachFault(call, DiskFault.Deny, (_, _) => { });
 
     /// <summary>
     /// Lack of space for a new segment rejects writes until space is freed. Lack of space in preallocated storage is
@@ -72,7 +72,7 @@ public sealed class LogCallSweepTests
     [InlineData(DiskCall.Lock)]
     [InlineData(DiskCall.Write)]
     [InlineData(DiskCall.SetLength)]
-    public void Any_call_may_find_no_space(DiskCall call) => ForEachFault(call, DiskFault.NoSpace, (line, failure) =>
+    internal void Any_call_may_find_no_space(DiskCall call) => ForEachFault(call, DiskFault.NoSpace, (line, failure) =>
         {
             bool isForSegment =
                 line.Contains("log/spare-", StringComparison.Ordinal)

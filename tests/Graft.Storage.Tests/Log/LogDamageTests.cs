@@ -198,7 +198,7 @@ public sealed class LogDamageTests
     [InlineData(CrashMode.LoseAll)]
     [InlineData(CrashMode.KeepAll)]
     [InlineData(CrashMode.Random)]
-    public void A_completely_lost_batch_is_still_reported_after_a_crash_during_recovery(CrashMode crash)
+    internal void A_completely_lost_batch_is_still_reported_after_a_crash_during_recovery(CrashMode crash)
     {
         var disk = new SimulatedDisk(new SeededRandom(1));
         WriteAheadLog log = Open(disk);

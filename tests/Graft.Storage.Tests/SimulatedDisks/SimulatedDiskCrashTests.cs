@@ -250,7 +250,7 @@ public sealed class SimulatedDiskCrashTests
     [Theory]
     [InlineData(JournalOrder.Ordered, 4)]
     [InlineData(JournalOrder.Adversarial, 8)]
-    public void Names_survive_in_the_order_of_the_journal(JournalOrder journal, int outcomes)
+    internal void Names_survive_in_the_order_of_the_journal(JournalOrder journal, int outcomes)
     {
         SortedSet<string> seen = Outcomes(seed =>
         {
@@ -268,7 +268,7 @@ public sealed class SimulatedDiskCrashTests
     [Theory]
     [InlineData(JournalOrder.Ordered)]
     [InlineData(JournalOrder.Adversarial)]
-    public void A_move_across_directories_loses_both_names_only_without_a_journal(JournalOrder journal)
+    internal void A_move_across_directories_loses_both_names_only_without_a_journal(JournalOrder journal)
     {
         SortedSet<string> seen = Outcomes(seed =>
         {

@@ -277,7 +277,7 @@ public sealed class SimulatedDiskFaultTests
     [Theory]
     [InlineData(LostSectorContent.Zeros, 0)]
     [InlineData(LostSectorContent.Old, 1)]
-    public void A_lost_sector_is_zeros_or_what_it_was(LostSectorContent content, byte expected)
+    internal void A_lost_sector_is_zeros_or_what_it_was(LostSectorContent content, byte expected)
     {
         SimulatedDisk disk = Holding("a", Bytes(1536, 1));
         using IDiskFile file = disk.Open("a", DiskAccess.ReadWrite);

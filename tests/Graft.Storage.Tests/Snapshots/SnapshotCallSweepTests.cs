@@ -16,7 +16,7 @@ public sealed class SnapshotCallSweepTests
     [Trait("Tier", "All")]
     [InlineData(JournalOrder.Ordered)]
     [InlineData(JournalOrder.Adversarial)]
-    public void Power_may_be_lost_in_any_call_with_any_subset_of_pending_writes(JournalOrder journal)
+    internal void Power_may_be_lost_in_any_call_with_any_subset_of_pending_writes(JournalOrder journal)
     {
         (long calls, long outcomes) = ForEachDeath(journal, Survivals.Of);
 
@@ -35,7 +35,7 @@ public sealed class SnapshotCallSweepTests
     [InlineData(DiskFault.Fail)]
     [InlineData(DiskFault.NoSpace)]
     [InlineData(DiskFault.ShortRead)]
-    public void Any_call_may_go_wrong(DiskFault fault)
+    internal void Any_call_may_go_wrong(DiskFault fault)
     {
         foreach (DiskCall call in Enum.GetValues<DiskCall>().Where(call => Applies(call, fault)))
         {
