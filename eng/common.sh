@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # Sourced by the commands at the repository's root.
 
-root=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd)
+# Resolves symbolic links, because a build through another path to the same clone would recompile everything.
+root=$(cd "${BASH_SOURCE[0]%/*}/.." && pwd -P)
 readonly root
 
 # The options for publishing an executable that runs on this machine.

@@ -75,6 +75,54 @@ public sealed class ScriptTests
         Assert.Equal(expected, process.ExitCode);
     }
 
+    [Fact]
+    public void The_scripts_find_the_same_root_through_a_symbolic_link()
+    {
+        Prerequisite.RequireProgram("bash");
+        const string Script = """
+            folder=$(mktemp -d)
+            ln -s "$PWD" "$folder/link"
+            source "$folder/link/eng/common.sh"
+            rm "$folder/link" && rmdir "$folder"
+            [[ $root == "$(pwd -P)" ]]
+            """;
+        var start = new ProcessStartInfo("bash", ["-c", Script]) { WorkingDirectory = Repository.Root };
+
+        using Process process = Process.Start(start)!;
+        process.WaitForExit();
+
+        Assert.Equal(0, process.ExitCode);
+    }
+
+    /// <summary>The undocumented class compiles only if .editorconfig applies to its file.</summary>
+    [Fact]
+    [Trait("Tier", "All")]
+    public void A_project_builds_through_a_symbolic_link()
+    {
+        Prerequisite.RequireProgram("bash");
+        const string Script = """
+            folder=$(mktemp -d)
+            trap 'rm -r "$folder"' EXIT
+            mkdir -p "$folder/clone/Sample"
+            cp .editorconfig Directory.Build.props Directory.Build.targets global.json "$folder/clone"
+            echo '<Project Sdk="Microsoft.NET.Sdk" />' >"$folder/clone/Sample/Sample.csproj"
+            echo 'public class Undocumented;' >"$folder/clone/Sample/Undocumented.cs"
+            ln -s clone "$folder/link"
+            dotnet build "$folder/link/Sample" --disable-build-servers -p:RunAnalyzers=false -p:NuGetAudit=false
+            """;
+        var start = new ProcessStartInfo("bash", ["-c", Script])
+        {
+            RedirectStandardOutput = true,
+            WorkingDirectory = Repository.Root,
+        };
+
+        using Process process = Process.Start(start)!;
+        string output = process.StandardOutput.ReadToEnd();
+        process.WaitForExit();
+
+        Assert.True(process.ExitCode == 0, output);
+    }
+
     private static bool IsScript(string file)
     {
         using StreamReader text = File.OpenText(file);
