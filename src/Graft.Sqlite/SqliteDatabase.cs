@@ -101,6 +101,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         byte[] command = SqlWire.Encode(request);
         byte[]? atomic = Machine.MakeTransactionAtomic(command, out bool isUnsafe);
         command = atomic ?? command;
+        command = Machine.RemoveItemsWithSurplus(command) ?? command;
 
         // The retry of a request that an older node has accepted only fetches the first result.
         if (isUnsafe && !await Group.Sessions.IsSettledAsync(options, cancellation))

@@ -21,8 +21,14 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
         heap?.Admit(2L * command.Length, heldBytes: command.Length, RequestStage.Starting).Dispose();
 
         // An unsafe command isn't rejected here, because it may be the retry of one that an older leader has applied.
-        return MakeTransactionAtomic(command, out _) is { } atomic ? atomic : command;
+        ReadOnlyMemory<byte> admitted = MakeTransactionAtomic(command, out _) is { } atomic ? atomic : command;
+        return RemoveItemsWithSurplus(admitted) is { } rewritten ? rewritten : admitted;
     }
+
+    /// <summary>Calls <see cref="SurplusPrecheck.RewriteCommand"/> if the active rule set may need that.</summary>
+    /// <remarks>Call after <see cref="MakeTransactionAtomic"/>, which must see every <c>BEGIN</c>.</remarks>
+    internal byte[]? RemoveItemsWithSurplus(ReadOnlyMemory<byte> command) =>
+        HasAgreed && EngineConfig.Current.Rules.ChecksValuesFirst ? null : SurplusPrecheck.RewriteCommand(command);
 
     /// <summary>Calls <see cref="TransactionPrecheck.MakeAtomic"/> if the active rule set needs that.</summary>
     internal byte[]? MakeTransactionAtomic(ReadOnlyMemory<byte> command, out bool isUnsafe)

@@ -450,6 +450,10 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             {
                 (answer, LogIndex index) = await write.Done.WaitAsync(exchange.Timeout, exchange.Aborted);
                 cluster.SetIndex(exchange, index);
+                if (write.IsOutcomeUnknown)
+                {
+                    Failures.SetUnknown(exchange.Http);
+                }
             }
             catch (TimeoutException)
             {

@@ -30,5 +30,8 @@ internal sealed class QueuedWrite(long sequence, SqlRequest request, long bytes,
     /// </summary>
     internal Task<SqlWritten> Done => _done.Task;
 
+    /// <summary>Whether the write may have been applied, although its result is an error.</summary>
+    internal bool IsOutcomeUnknown { get; set; }
+
     internal void Complete(SqlWritten written) => _done.TrySetResult(written);
 }

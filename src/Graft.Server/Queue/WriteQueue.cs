@@ -214,8 +214,8 @@ internal sealed partial class WriteQueue : IAsyncDisposable
                         AnswerBytesMax = int.MaxValue,
                         Sender = nonEmpty[0].Request.Sender,
                     };
-            (SqlAnswer answer, bool isOfLog) = await ResultOfAsync(merged);
-            if (isOfLog && answer.Refusal is not null && nonEmpty.Length > 1)
+            (SqlAnswer answer, Exception? failure) = await ResultOfAsync(merged);
+            if (failure is null && answer.Refusal is not null && nonEmpty.Length > 1)
             {
                 // One of the writes rolled back the whole entry. Retry each separately so that the others succeed.
                 foreach (QueuedWrite write in nonEmpty)
@@ -225,7 +225,7 @@ internal sealed partial class WriteQueue : IAsyncDisposable
             }
             else
             {
-                Distribute(nonEmpty, answer);
+                Distribute(nonEmpty, answer, isUnknown: failure is not (null or RejectedException));
             }
         }
 
@@ -236,23 +236,24 @@ internal sealed partial class WriteQueue : IAsyncDisposable
         }
     }
 
-    // Converts replication failures into results, so that they reach waiting clients and the failure list. IsOfLog is
-    // true if the result came from the state machine. Only then is a rejected request known to have had no effect, so
+    // Converts replication failures into results, so that they reach waiting clients and the failure list. Failure is
+    // null if the result came from the state machine. Only then is a rejected request known to have had no effect, so
     // that its writes may be retried separately.
-    private async Task<(SqlAnswer Answer, bool IsOfLog)> ResultOfAsync(SqlRequest request)
+    private async Task<(SqlAnswer Answer, Exception? Failure)> ResultOfAsync(SqlRequest request)
     {
         try
         {
             (SqlAnswer answer, _last) = await _writer.WriteAsync(request, _abandon.Token);
-            return (answer, true);
+            return (answer, null);
         }
         catch (GraftException failure)
         {
-            return Refused(failure.Message);
+            return Refused(failure, failure.Message);
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException canceled)
         {
             return Refused(
+                canceled,
                 "the node stopped before the write was acknowledged; if the write had already been sent, the "
                     + "outcome is unknown"
             );
@@ -260,15 +261,15 @@ internal sealed partial class WriteQueue : IAsyncDisposable
 #pragma warning disable CA1031 // Fail only this write, or the later ones would wait forever.
         catch (Exception exception)
         {
-            return Refused($"the outcome of the write is unknown: {exception.Message}");
+            return Refused(exception, $"the outcome of the write is unknown: {exception.Message}");
         }
 #pragma warning restore CA1031
 
-        static (SqlAnswer Answer, bool IsOfLog) Refused(string message) =>
-            (new SqlAnswer([], 0, new SqlFailure(-1, 1, message)), false);
+        static (SqlAnswer Answer, Exception? Failure) Refused(Exception cause, string message) =>
+            (new SqlAnswer([], 0, new SqlFailure(-1, 1, message)), cause);
     }
 
-    private void Distribute(QueuedWrite[] writes, SqlAnswer answer)
+    private void Distribute(QueuedWrite[] writes, SqlAnswer answer, bool isUnknown)
     {
         int offset = 0;
         int next = 0;
@@ -286,6 +287,7 @@ internal sealed partial class WriteQueue : IAsyncDisposable
             // A request with a transaction is never merged, so RolledBackFrom needs no offset.
             SqlAnswer share = answer with { Results = own };
             RecordFailures(write, share);
+            write.IsOutcomeUnknown = isUnknown;
             write.Complete(new SqlWritten(share, _last));
         }
     }

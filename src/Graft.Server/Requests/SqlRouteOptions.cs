@@ -98,7 +98,7 @@ internal static class SqlRouteOptions
         {
             Aliases = ["atomic"],
         },
-        Flag("strict", "Report an error if the request supplies a parameter value that no statement uses."),
+        Flag("strict", "Fail an item without running it if it has more positional values than parameters."),
         Text(
             "tx",
             "Run the statements in the [interactive transaction](../server/transactions.md#over-http) with "

@@ -41,7 +41,7 @@ public sealed record SqlQuery(IReadOnlyList<SqlStatement> Statements)
     /// </summary>
     public int AnswerBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Whether a parameter that no statement uses is an error.</summary>
+    /// <summary>Whether a SQL text with more positional values than parameters fails without running.</summary>
     public bool BindStrictly { get; init; }
 
     /// <summary>The database of a <c>graft run</c> application to read, or null for the default.</summary>

@@ -47,7 +47,8 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     }
 
     /// <summary>
-    /// Whether a parameter that no statement uses is an error. Otherwise unused parameters are ignored, as in rqlite.
+    /// Whether a SQL text with more positional values than parameters fails without running. Otherwise the surplus
+    /// values are ignored, as in rqlite.
     /// </summary>
     public bool BindStrictly { get; init; }
 

@@ -21,9 +21,10 @@ internal sealed class ScriptRunner(
     internal void RunItems(SqlItemReader items)
     {
         ReadOnlyMemory<byte> scanned = default;
+        SurplusValues surplus = default;
         while (outcome.CanContinue() && items.ReadItem())
         {
-            RunItem(ref items);
+            RunItem(ref items, progress.Head.BindStrictly && session.Rules.ChecksValuesFirst && surplus.AreIn(items));
             if (!outcome.HasItemFailed || progress.IsInteractive || !outcome.CanContinue())
             {
                 continue;
@@ -95,13 +96,19 @@ internal sealed class ScriptRunner(
         }
     }
 
-    private void RunItem(ref SqlItemReader items)
+    private void RunItem(ref SqlItemReader items, bool hasSurplus)
     {
         outcome.BeginItem(items.Item);
         binder.Begin(ref items);
         if (outcome.Item == 0)
         {
             changes.Adopt(binder);
+        }
+
+        if (hasSurplus)
+        {
+            outcome.Fail(ResultCode.Range, session.Errors.TooManyParameterValues);
+            return;
         }
 
         ReadOnlySpan<byte> sql = items.Sql.Span;
@@ -121,7 +128,12 @@ internal sealed class ScriptRunner(
         sql = session.Hooks.Ids is { } ids ? ids.Write(items.Sql).Span : sql;
 
         RunCompiled(sql, isOnlyItem: items.Count == 1);
-        if (progress.Head.BindStrictly && outcome.CanContinue() && !outcome.HasItemFailed && binder.HasUnused())
+        if (
+            progress.Head.BindStrictly
+            && !session.Rules.ChecksValuesFirst
+            && outcome.CanContinue()
+            && binder.HasUnused()
+        )
         {
             outcome.Fail(ResultCode.Range, session.Errors.TooManyParameterValues);
         }

@@ -242,6 +242,7 @@ internal static class RuleSets
         Number = 8,
         ReleasedAs = null,
         AbortsFailedTransactions = true,
+        ChecksValuesFirst = true,
     };
 
     /// <summary>All rule sets in this build, oldest first.</summary>

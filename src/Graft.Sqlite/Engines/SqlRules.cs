@@ -462,6 +462,12 @@ internal sealed record SqlRules
     /// </summary>
     public bool AbortsFailedTransactions { get; init; }
 
+    /// <summary>
+    /// An item of a strict request that has surplus values fails before it runs. Earlier sets run the item, keep its
+    /// changes, and add the error afterwards.
+    /// </summary>
+    public bool ChecksValuesFirst { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

@@ -73,16 +73,19 @@ internal static class QueryRun
                 items.ReadItem();
             }
 
+            SurplusValues surplus = default;
             while (!state.Ended && items.ReadItem())
             {
                 (state.Item, state.HasItemFailed) = (items.Item, false);
+                if (head.BindStrictly && surplus.AreIn(items))
+                {
+                    state.Fail(ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
+                    continue;
+                }
+
                 reader.Binder.Begin(ref items);
                 reader.ShowLastRowId(reader.Binder.LastRowId);
                 RunText(state, items.Sql.Span);
-                if (head.BindStrictly && !state.Ended && !state.HasItemFailed && reader.Binder.HasUnused())
-                {
-                    state.Fail(ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
-                }
             }
 
             // Clients expect a result for every statement.

@@ -235,6 +235,9 @@ internal sealed class OpenTransaction(
     )
     {
         byte[] call = SqlCommandCodec.EncodeCall(request with { AnswerBytesMax = answerBytesMax });
+
+        // The rewritten call has the same result under every rule set.
+        call = request.BindStrictly ? SurplusPrecheck.RewriteBody(call) ?? call : call;
         return await SerializeAsync(
             async () =>
             {

@@ -255,9 +255,15 @@ public sealed class WriteQueueTests : IAsyncLifetime
         _server.Database.Loss = new UnknownOutcomeException("lost", default);
         _server.Database.AfterLoss = new RejectedException(RejectReason.DiskFull, "full");
 
-        string answer = await _server.Client.PostAsync("/db/execute?queue&wait", """["INSERT a"]""");
+        using HttpResponseMessage response = await _server.Client.SendAsync(
+            HttpMethod.Post,
+            "/db/execute?queue&wait",
+            """["INSERT a"]"""
+        );
 
+        string answer = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
         Assert.Contains("may have been applied", answer, StringComparison.Ordinal);
+        Assert.Equal("unknown", HttpCaller.Header(response, "X-Graft-Outcome"));
     }
 
     [Fact]

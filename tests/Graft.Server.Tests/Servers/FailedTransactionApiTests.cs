@@ -133,6 +133,39 @@ public sealed class FailedTransactionApiTests
         Assert.Equal("", await StoredAsync(server));
     }
 
+    [Theory]
+    [InlineData(7)]
+    [InlineData(8)]
+    public async Task An_item_that_fails_for_a_surplus_value_has_no_effect(int rules)
+    {
+        await using SqliteServer server = await StartAsync(RuleSets.All[rules - 1]);
+        const string Items = """
+            [["INSERT INTO t VALUES (?)", 1], ["INSERT INTO t VALUES (?)", 2, 2], ["INSERT INTO t VALUES (?)", 3],
+             ["INSERT INTO t VALUES (4); INSERT INTO t VALUES (?)", 5, 5]]
+            """;
+
+        foreach (string route in (string[])["execute?", "request?", "execute?queue&wait&", "execute?tx=begin&"])
+        {
+            await server.Client.PostAsync("/db/execute", """["DELETE FROM t"]""");
+
+            using HttpResponseMessage response = await server.Client.SendAsync(
+                HttpMethod.Post,
+                $"/db/{route}strict",
+                Items
+            );
+            if (response.Headers.TryGetValues("X-Graft-Transaction", out IEnumerable<string>? open))
+            {
+                await server.Client.PostAsync($"/api/v1/transactions/commit?tx={open.Single()}");
+            }
+
+            Assert.Matches(
+                "rows_affected.*more values were supplied.*rows_affected.*more values were supplied",
+                await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)
+            );
+            Assert.Equal("[[1],[3]]", await StoredAsync(server));
+        }
+    }
+
     private static async Task<SqliteServer> StartAsync(SqlRules? rules = null)
     {
         SqliteServer server = await SqliteServer.StartAsync(configure: options =>

@@ -89,14 +89,23 @@ internal sealed class PlainSqlite : IDisposable
 
         while (!(_failed && head.AllOrNothing) && items.ReadItem())
         {
+            bool hasSurplus = head.BindStrictly && default(SurplusValues).AreIn(items);
             _binder.Begin(ref items);
             _hasItemFailed = false;
-            RunText(items.Sql.Span, items.Item, answered);
-            EnforceKeys(true);
-            if (head.BindStrictly && !_hasItemFailed && _binder.HasUnused())
+            if (hasSurplus)
             {
                 Fail(items.Item, ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
             }
+            else
+            {
+                RunText(items.Sql.Span, items.Item, answered);
+                Assert.False(
+                    head.BindStrictly && !_hasItemFailed && _binder.HasUnused(),
+                    "SQLite left a value unused."
+                );
+            }
+
+            EnforceKeys(true);
 
             if (
                 _hasItemFailed

@@ -57,13 +57,16 @@ internal sealed class PlainRun(
         SqlCommandCodec.ReadHead(SqlCommandCodec.EncodeCall(request), out SqlItemReader items);
         while (!IsOver && items.ReadItem())
         {
+            bool hasSurplus = request.BindStrictly && default(SurplusValues).AreIn(items);
             _binder.Begin(ref items);
             (_hasItemFailed, _wasInTransaction) = (false, !connection.IsAutocommit);
-            RunText(items.Sql.Span, items.Item);
-            if (request.BindStrictly && !_hasItemFailed && !IsOver && _binder.HasUnused())
+            if (hasSurplus)
             {
-                _wasInTransaction = !connection.IsAutocommit;
                 Fail(items.Item, ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
+            }
+            else
+            {
+                RunText(items.Sql.Span, items.Item);
             }
 
             // A failure ends a request's own transaction, and with it the request (docs/internals/sqlite.md, A3).
