@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 using Graft.Consensus;
 using Graft.NodeProcess;
 using Graft.Testing;
@@ -62,9 +61,6 @@ public sealed class ChaosTests(ITestOutputHelper output)
 
         await stop.CancelAsync();
         await writing;
-        string[] reports = await Task.WhenAll(
-            Enumerable.Range(0, 3).Select(node => cluster.ReportAsync(node, cancellation))
-        );
         foreach (NodeConnections each in connections)
         {
             await each.DisposeAsync();
@@ -76,21 +72,7 @@ public sealed class ChaosTests(ITestOutputHelper output)
             $"acknowledged {clients.Sum(each => each.Account.Acknowledged)}, rejected "
                 + $"{clients.Sum(each => each.Account.Rejected)}, unknown {clients.Sum(each => each.Account.Unknown)}"
         );
-        output.WriteLine(reports[0].Split('\n')[0]);
-        Assert.Equal(reports[0], reports[1]);
-        Assert.Equal(reports[0], reports[2]);
-        Dictionary<ulong, NumberRuns> ledger = reports[0]
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Skip(1)
-            .Select(line => line.Split(' ', 2))
-            .ToDictionary(row => ulong.Parse(row[0], CultureInfo.InvariantCulture), row => NumberRuns.Parse(row[1]));
-        string[] findings =
-        [
-            .. clients.SelectMany(client =>
-                client.Account.Compare(ledger.GetValueOrDefault(client.Id) ?? new NumberRuns())
-            ),
-        ];
-        Assert.True(findings.Length == 0, string.Join('\n', findings));
+        await cluster.AssertLedgerAsync(clients, cancellation);
         Assert.All(clients, client =>
             Assert.True(client.Account.Acknowledged > 0, $"client {client.Id} got nothing done")
         );

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Graft.Network;
 using Graft.NodeProcess;
@@ -20,9 +21,22 @@ internal sealed class ProcessCluster : IAsyncDisposable
     internal NodeChild this[int node] =>
         _children[node] ?? throw new InvalidOperationException($"Node {node} isn't running.");
 
-    internal static async Task<ProcessCluster> StartAsync(string[] extra, CancellationToken cancellation)
+    /// <summary>Another build of the node, for nodes that are started from now on. Null for this build.</summary>
+    internal string? Program { get; set; }
+
+    internal static Task<ProcessCluster> StartAsync(string[] extra, CancellationToken cancellation) =>
+        StartAsync(extra, program: null, cancellation);
+
+    internal static async Task<ProcessCluster> StartAsync(
+        string[] extra,
+        string? program,
+        CancellationToken cancellation
+    )
     {
-        var cluster = new ProcessCluster(Directory.CreateTempSubdirectory("graft-cluster-").FullName, extra);
+        var cluster = new ProcessCluster(Directory.CreateTempSubdirectory("graft-cluster-").FullName, extra)
+        {
+            Program = program,
+        };
         try
         {
             for (int node = 0; node < 3; node++)
@@ -101,6 +115,26 @@ internal sealed class ProcessCluster : IAsyncDisposable
         return Encoding.UTF8.GetString(result.Answer.Span);
     }
 
+    /// <summary>Asserts that all nodes have the same ledger, and that it matches what the clients were told.</summary>
+    internal async Task AssertLedgerAsync(IEnumerable<ChaosClient> clients, CancellationToken cancellation)
+    {
+        string[] reports = await Task.WhenAll(Enumerable.Range(0, 3).Select(node => ReportAsync(node, cancellation)));
+        Assert.Equal(reports[0], reports[1]);
+        Assert.Equal(reports[0], reports[2]);
+        Dictionary<ulong, NumberRuns> ledger = reports[0]
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Skip(1)
+            .Select(line => line.Split(' ', 2))
+            .ToDictionary(row => ulong.Parse(row[0], CultureInfo.InvariantCulture), row => NumberRuns.Parse(row[1]));
+        string[] findings =
+        [
+            .. clients.SelectMany(client =>
+                client.Account.Compare(ledger.GetValueOrDefault(client.Id) ?? new NumberRuns())
+            ),
+        ];
+        Assert.True(findings.Length == 0, string.Join('\n', findings));
+    }
+
     /// <summary>Waits until a node reports that it is the leader.</summary>
     internal async Task<int> FindLeaderAsync(CancellationToken cancellation)
     {
@@ -143,14 +177,17 @@ internal sealed class ProcessCluster : IAsyncDisposable
         }
     }
 
-    private NodeChildOptions OptionsOf(int node) =>
-        new()
+    private NodeChildOptions OptionsOf(int node)
+    {
+        var options = new NodeChildOptions
         {
             Data = Path.Join(_root, $"node{node}"),
             Listen = _addresses[node].Host is null ? NodeAddress.Parse($"{FreePorts.Reserve()}") : _addresses[node],
             Join = node == 0 ? [] : [_addresses[0]],
             Extra = _extra,
         };
+        return options with { Program = Program ?? options.Program };
+    }
 
     private async ValueTask ForgetAsync(int node)
     {

@@ -8,163 +8,173 @@ using Graft.Testing;
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>
-/// Compares this build with nodes built from <see cref="Settings.ReleasedCommit"/>, and upgrades a cluster of them.
+/// Upgrades a cluster of the SQLite server from <see cref="Settings.ReleasedCommit"/>, and rolls it back, under load.
 /// </summary>
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
-[Trait("Uses", "Release")]
 public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposable
 {
-    private const string SqliteTests = "Graft.Sqlite.Tests";
     private const int NewestRules = 8;
 
     private readonly GraftNodes _nodes = new();
     private readonly HttpClient _http = new() { Timeout = HangLimit.Duration };
-
-    private static bool ReleaseHasNamedDatabases =>
-        Settings.ReleasedCommit is not ("57ae7eb5" or "782ee02e" or "ac1acd65" or "214203b2");
+    private readonly SeededRandom _random = new(Settings.ChaosSeed);
+    private readonly List<HttpWriter> _writers = [];
+    private readonly List<TransactionWriter> _transactions = [];
 
     public async ValueTask DisposeAsync()
     {
+        _writers.ForEach(static writer => writer.Dispose());
         _http.Dispose();
         await _nodes.DisposeAsync();
     }
 
-    [Fact]
-    [Trait("Needs", "released-tests")]
-    public async Task Both_builds_produce_the_same_results_steps_and_rows_under_the_released_rules()
-    {
-        string then = Prepared.PathOf($"released-tests-{Settings.ReleasedCommit}");
-        string now = ExampleProcess.PathOf(SqliteTests);
-        string drawn = _nodes.PathOf("drawn");
-        await RunTestAsync(now, "DrawnCommands", "GRAFT_DRAWN_COMMANDS", drawn);
-        string[] lines = await File.ReadAllLinesAsync(drawn, _nodes.Bound);
-        string[] commands = [.. lines.Where(static line => line.Length > 0)];
-
-        string[] before = await DecideAsync(then, drawn, "before");
-        string[] after = await DecideAsync(now, drawn, "after");
-
-        output.WriteLine($"{commands.Length} commands");
-        Assert.Equal(commands.Length, before.Length);
-        string[] differences =
-        [
-            .. commands
-                .Index()
-                .Where(each => before[each.Index] != after[each.Index])
-                .Select(each =>
-                    $"{Encoding.UTF8.GetString(Convert.FromHexString(each.Item))}\n"
-                    + $"  then: {before[each.Index]}\n  now:  {after[each.Index]}"
-                ),
-        ];
-        Assert.True(differences.Length == 0, string.Join('\n', differences.Take(20)));
-    }
-
-    /// <summary>Releases before 0.3.0 ignore the replication mode, and always replicate statements.</summary>
+    /// <summary>A cluster with statements refuses transactions until it has converted itself.</summary>
     [Theory]
     [InlineData("effects")]
     [InlineData("statements")]
     [Trait("Needs", "released-cli")]
-    public async Task A_cluster_is_upgraded_node_by_node_under_load_and_all_nodes_have_the_same_rows(string mode)
+    public async Task No_write_is_lost_in_a_rollback_and_a_rolling_upgrade_under_load(string mode)
     {
+        string released = Prepared.PathOf($"released-cli-{Settings.ReleasedCommit}");
+        string current = GraftCommand.Project;
+        bool hasEffects = mode is "effects";
         _nodes.Environment = [("GRAFT_REPLICATION", mode)];
-        _nodes.Program = Prepared.PathOf($"released-cli-{Settings.ReleasedCommit}");
+        _nodes.Program = released;
         await _nodes.StartAsync(3);
         await ExecuteAsync(ScriptDraws.Schema);
         await ExecuteAsync("CREATE TABLE writes(id INTEGER PRIMARY KEY, client INTEGER, number INTEGER)");
         await ExecuteAsync("CREATE TABLE shell_writes(id INTEGER PRIMARY KEY)");
-        string released = _nodes.Program;
-        await RunTransactionsAsync(GraftCommand.Program);
-        _nodes.Program = GraftCommand.Project;
-        var random = new SeededRandom(Settings.ChaosSeed);
-        var writers = new List<HttpWriter>();
-
-        for (int upgraded = 0; upgraded <= _nodes.Addresses.Count; upgraded++)
+        await ExecuteAsync(TransactionWriter.Schema);
+        _transactions.AddRange(_nodes.Addresses.Select(address => new TransactionWriter(_http, address)));
+        await AssertModeAsync(mode, NewestRules - 1);
+        if (hasEffects)
         {
-            writers.AddRange(await WriteAsync(random, firstClient: writers.Count, upgraded));
-            string[] dumps = await Task.WhenAll(_nodes.Addresses.Select(DumpAsync));
-            Assert.All(dumps, dump => Assert.Equal(dumps[0], dump));
-            output.WriteLine($"{upgraded} upgraded: {writers.Sum(static each => each.Done)} writes done");
-            if (upgraded == _nodes.Addresses.Count - 2)
-            {
-                await (ReleaseHasNamedDatabases ? CreateDatabaseAsync() : AssertNoDatabaseCanBeCreatedAsync());
-            }
+            await RunTransactionsAsync(GraftCommand.Program);
         }
 
-        ILookup<int, (long Number, long Id)> rows = await ReadWritesAsync();
-        string[] findings =
-        [
-            .. writers
-                .Index()
-                .SelectMany(each =>
-                    each.Item.Compare(rows[each.Index].ToLookup(static row => row.Number, static row => row.Id))
-                ),
-        ];
-        Assert.True(findings.Length == 0, string.Join('\n', findings));
-        await Poll.UntilAsync(
-            () => _http.GetStringAsync(UrlOf(_nodes.Addresses[0], "status"), _nodes.Bound),
-            status => status.Contains($"\"sql_rules\":{NewestRules}", StringComparison.Ordinal)
-        );
+        // Two nodes are upgraded and rolled back. The new rules must then wait until both have been upgraded again.
+        (int, string)[] steps = [(0, current), (1, current), (1, released), (0, released), (2, current), (1, current)];
+        foreach ((int at, string program) in steps)
+        {
+            await ReplaceUnderLoadAsync(at, program, hasEffects);
+            await AssertModeAsync(hasEffects ? mode : null, NewestRules - 1);
+        }
+
+        if (hasEffects)
+        {
+            await CreateDatabaseAsync("early");
+        }
+
+        await ReplaceUnderLoadAsync(0, current, hasEffects, async () =>
+        {
+            await AssertModeAsync("effects", NewestRules);
+            await UntilCommittedAsync(_transactions);
+        });
+
+        await AssertNoWriteIsLostAsync();
         await RunTransactionsAsync(released);
-        if (ReleaseHasNamedDatabases)
-        {
-            await AssertDatabaseSurvivedAsync();
-        }
-
-        await _nodes.ExpectAsync(0, "database", "create", "shop", "-c", _nodes.Addresses[0]);
-        await _nodes.ExpectAsync(
-            0,
-            "command",
-            "CREATE TABLE writes(a)",
-            "--database",
-            "shop",
-            "-c",
-            _nodes.Addresses[^1]
-        );
-
-        writers.ForEach(static writer => writer.Dispose());
+        await CreateDatabaseAsync("late");
+        await AssertDatabasesSurvivedAsync(hasEffects ? ["early", "late"] : ["late"]);
     }
 
-    // Runs random statements and tracked inserts while the next node is replaced. The leader is replaced last.
-    private async Task<HttpWriter[]> WriteAsync(SeededRandom random, int firstClient, int upgraded)
+    // Replaces a node and makes it the leader, while clients run random statements, tracked inserts and transactions.
+    private async Task ReplaceUnderLoadAsync(int at, string program, bool awaitsCommits, Func<Task>? finish = null)
     {
         Uri[] servers = [.. _nodes.Addresses.Select(static address => new Uri($"http://{address}"))];
         HttpWriter[] clients =
         [
             .. Enumerable
-                .Range(firstClient, 4)
-                .Select(id => new HttpWriter(id, servers, hasKeys: id % 2 == 0, random.Fork(), longest: 2000)),
+                .Range(_writers.Count, 4)
+                .Select(id => new HttpWriter(id, servers, hasKeys: id % 2 == 0, _random.Fork(), longest: 2000)),
         ];
+        _writers.AddRange(clients);
         using var stop = new CancellationTokenSource();
-        Task writing = Task.WhenAll(
-            clients.Select(client => Task.Run(() => client.RunAsync(stop.Token, _nodes.Bound), _nodes.Bound))
-        );
-        for (int script = 0; script < 5; script++)
+        Task writing = Task.WhenAll([
+            .. clients.Select(client => Task.Run(() => client.RunAsync(stop.Token, _nodes.Bound), _nodes.Bound)),
+            .. _transactions.Select(client => Task.Run(() => client.RunAsync(stop.Token, _nodes.Bound), _nodes.Bound)),
+        ]);
+        try
         {
-            if (script == 2 && upgraded < _nodes.Addresses.Count)
-            {
-                await ReplaceAsync(upgraded);
-            }
-
-            foreach (SqlRequest request in new ScriptDraws(random.Fork()).Script().Skip(1))
-            {
-                await ExecuteAsync([.. request.Statements.Select(static statement => statement.Sql)]);
-            }
+            await RunScriptAsync();
+            await _nodes[at].StopAsync(_nodes.Bound);
+            await UntilCommittedAsync(_transactions.Where((_, node) => awaitsCommits && node != at));
+            _nodes.Program = program;
+            await _nodes.RestartAsync(at);
+            await _nodes.UntilAsync(0, "leader", _nodes.Addresses[at], "-c", _nodes.Addresses[at]);
+            await RunScriptAsync();
+            await (finish?.Invoke() ?? Task.CompletedTask);
+            await UntilCommittedAsync(_transactions.Where(_ => awaitsCommits));
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await writing;
         }
 
-        await stop.CancelAsync();
-        await writing;
-        return clients;
+        string[] dumps = await Task.WhenAll(_nodes.Addresses.Select(DumpAsync));
+        Assert.All(dumps, dump => Assert.Equal(dumps[0], dump));
+        output.WriteLine(
+            $"Node {at} replaced: {_writers.Sum(static each => each.Done)} writes and "
+                + $"{_transactions.Sum(static each => each.Commits)} transactions done"
+        );
+    }
+
+    private static async Task UntilCommittedAsync(IEnumerable<TransactionWriter> clients)
+    {
+        foreach (TransactionWriter client in clients)
+        {
+            int before = client.Commits;
+            await Poll.UntilAsync(() => client.Commits > before + 1, () => client.LastFailure);
+        }
+    }
+
+    private async Task RunScriptAsync()
+    {
+        foreach (SqlRequest request in new ScriptDraws(_random.Fork()).Script().Skip(1))
+        {
+            await ExecuteAsync([.. request.Statements.Select(static statement => statement.Sql)]);
+        }
+    }
+
+    // Waits until every node reports the rules, and the mode unless that is null.
+    private async Task AssertModeAsync(string? mode, int rules)
+    {
+        foreach (string address in _nodes.Addresses)
+        {
+            await Poll.UntilAsync(
+                () => _http.GetStringAsync(UrlOf(address, "status"), _nodes.Bound),
+                status =>
+                    status.Contains($"\"sql_rules\":{rules}", StringComparison.Ordinal)
+                    && status.Contains($"\"replication\":\"{mode}", StringComparison.Ordinal),
+                () => _nodes.Said
+            );
+        }
+    }
+
+    private async Task AssertNoWriteIsLostAsync()
+    {
+        ILookup<int, JsonElement> writes = (await QueryAsync("SELECT id, client, number FROM writes")).ToLookup(
+            static row => row[1].GetInt32()
+        );
+        JsonElement[] transactions = await QueryAsync(TransactionWriter.Query);
+        string[] findings =
+        [
+            .. _writers.SelectMany(
+                (writer, id) =>
+                    writer.Compare(
+                        writes[id].ToLookup(static row => row[2].GetInt64(), static row => row[0].GetInt64())
+                    )
+            ),
+            .. _transactions.SelectMany(client => client.Compare(transactions)),
+        ];
+        Assert.True(findings.Length == 0, string.Join('\n', findings));
+        Assert.All(_writers.Chunk(4), step => Assert.NotEqual(0, step.Sum(static writer => writer.Done)));
     }
 
     // Runs interactive transactions with the native client of one version against the servers of the other.
     private async Task RunTransactionsAsync(string program)
     {
-        // The shells of older releases have no interactive transactions with the write lock.
-        if (Settings.ReleasedCommit is "57ae7eb5" or "782ee02e" or "ac1acd65")
-        {
-            return;
-        }
-
         const string Count = "SELECT count(*) FROM shell_writes;";
         const string Body = $"{Count}\nINSERT INTO shell_writes DEFAULT VALUES;\n{Count}\nCOMMIT;";
         GraftCommand shell = await GraftCommand.RunAsync(
@@ -178,59 +188,26 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         Assert.Equal("01122", string.Concat(shell.Out.Where(char.IsAsciiDigit)));
     }
 
-    // Only the last node runs the release. It must not serve the default database instead of a named one.
-    private async Task AssertNoDatabaseCanBeCreatedAsync()
+    // During the upgrade, the first node still runs the release. It must serve a database that a newer node created.
+    private async Task CreateDatabaseAsync(string name)
     {
-        GraftCommand early = await _nodes.ExpectAsync(6, "database", "create", "shop", "-c", _nodes.Addresses[0]);
-        Assert.Contains("upgrade", early.Error, StringComparison.OrdinalIgnoreCase);
-        await _nodes.ExpectAsync(6, "command", "DELETE FROM writes", "--database", "shop", "-c", _nodes.Addresses[^1]);
+        string create = $"CREATE TABLE notes(body); INSERT INTO notes VALUES ('{name}')";
+        await _nodes.ExpectAsync(0, "database", "create", name, "-c", _nodes.Addresses[^1]);
+        await _nodes.ExpectAsync(0, "command", create, "--database", name, "-c", _nodes.Addresses[0]);
     }
 
-    // Only the last node runs the release. It must replicate and serve a database that a newer node has created.
-    private async Task CreateDatabaseAsync()
+    private async Task AssertDatabasesSurvivedAsync(string[] names)
     {
-        const string Create = "CREATE TABLE notes(body); INSERT INTO notes VALUES ('mixed')";
-        await _nodes.ExpectAsync(0, "database", "create", "early", "-c", _nodes.Addresses[0]);
-        await _nodes.ExpectAsync(0, "command", Create, "--database", "early", "-c", _nodes.Addresses[^1]);
-    }
-
-    private async Task AssertDatabaseSurvivedAsync()
-    {
+        const string Query = "db/query?level=linearizable&timeout=30s&q=SELECT%20*%20FROM%20notes";
         foreach (string address in _nodes.Addresses)
         {
-            Uri query = UrlOf(address, "dev/early/db/query?level=linearizable&timeout=30s&q=SELECT%20*%20FROM%20notes");
-            Assert.Contains("[[\"mixed\"]]", await _http.GetStringAsync(query, _nodes.Bound), StringComparison.Ordinal);
+            foreach (string name in names)
+            {
+                string rows = await _http.GetStringAsync(UrlOf(address, $"dev/{name}/{Query}"), _nodes.Bound);
+                Assert.Contains($"[[\"{name}\"]]", rows, StringComparison.Ordinal);
+            }
         }
     }
-
-    private async Task ReplaceAsync(int at)
-    {
-        await _nodes[at].StopAsync(_nodes.Bound);
-        await _nodes.RestartAsync(at);
-    }
-
-    private async Task<string[]> DecideAsync(string program, string drawn, string name)
-    {
-        string path = _nodes.PathOf(name);
-        File.Copy(drawn, path);
-        await RunTestAsync(program, "DecidedCommands", "GRAFT_DECIDED_COMMANDS", path);
-        return await File.ReadAllLinesAsync(path + ".decided", _nodes.Bound);
-    }
-
-    private Task RunTestAsync(string program, string test, string variable, string value) =>
-        ExternalCommand.AssertSucceedsAsync(
-            "env",
-            [
-                $"{variable}={value}",
-                $"GRAFT_SQL_SCRIPTS={Settings.Scripts}",
-                "GRAFT_TEST_REPLICATION=statements",
-                "dotnet",
-                program,
-                "--filter-class",
-                $"*{test}",
-            ],
-            _nodes.Bound
-        );
 
     // The results of the statements don't matter here, only that all nodes agree.
     private async Task ExecuteAsync(params string[] statements)
@@ -264,19 +241,14 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
         return await _http.GetStringAsync(UrlOf(address, "db/backup?fmt=sql&noleader"), _nodes.Bound);
     }
 
-    private async Task<ILookup<int, (long Number, long Id)>> ReadWritesAsync()
+    private async Task<JsonElement[]> QueryAsync(string sql)
     {
-        const string Query =
-            "db/query?level=linearizable&max_rows=10000000&max_bytes=67108864"
-            + "&q=SELECT%20id,client,number%20FROM%20writes";
-        using JsonDocument table = JsonDocument.Parse(
-            await _http.GetStringAsync(UrlOf(_nodes.Addresses[0], Query), _nodes.Bound)
+        string query =
+            $"db/query?level=linearizable&max_rows=10000000&max_bytes=67108864&q={Uri.EscapeDataString(sql)}";
+        JsonElement table = JsonElement.Parse(
+            await _http.GetStringAsync(UrlOf(_nodes.Addresses[0], query), _nodes.Bound)
         );
-        return table
-            .RootElement.GetProperty("results")[0]
-            .GetProperty("values")
-            .EnumerateArray()
-            .ToLookup(static row => row[1].GetInt32(), static row => (row[2].GetInt64(), row[0].GetInt64()));
+        return [.. table.GetProperty("results")[0].GetProperty("values").EnumerateArray()];
     }
 
     private static Uri UrlOf(string address, string path) => new($"http://{address}/{path}");

@@ -22,14 +22,9 @@ internal static class Settings
     /// <summary>The number of groups in <see cref="ManyGroupsTests"/>, or zero to skip those tests.</summary>
     internal static int Groups => Number("GRAFT_GROUPS", 0);
 
-    /// <summary>The release that the upgrade tests start from: <c>GRAFT_RELEASED</c>, or the latest one.</summary>
+    /// <summary>The release that the upgrade tests start from.</summary>
     internal static string ReleasedCommit =>
-        Environment.GetEnvironmentVariable("GRAFT_RELEASED") is { Length: > 0 } commit
-            ? commit
-            : File.ReadLines(Path.Join(SourceTree.Root, "tests", "Releases", "commits.txt")).Last();
-
-    /// <summary>The number of random scripts used to compare releases.</summary>
-    internal static int Scripts => Number("GRAFT_SQL_SCRIPTS", TestTier.Size(quick: 100, all: 100, soak: 200));
+        File.ReadLines(Path.Join(SourceTree.Root, "tests", "Releases", "commits.txt")).Single();
 
     internal static TimeSpan ChaosDurationOr(int seconds) =>
         TimeSpan.FromSeconds(Number("GRAFT_CHAOS_SECONDS", seconds));

@@ -1,85 +1,73 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
 
 namespace Graft.Sqlite.Tests;
 
-/// <summary>
-/// Runs stored commands with a released SQL rule set and records their results. This file is also compiled with the
-/// sources of a released commit, so it uses only members that both versions have.
-/// </summary>
-public sealed class DecidedCommands
+/// <summary>Applies commands and describes their results, in the frozen format of the replay corpus.</summary>
+internal static class DecidedCommands
 {
-    private const string Variable = "GRAFT_DECIDED_COMMANDS";
+    private const int TextLengthMax = 80;
 
     /// <summary>
-    /// Reads a file with a command in each line, in hexadecimal; an empty line begins with a new database. Writes a
-    /// line for each into a file of the same name that ends in <c>.decided</c>.
+    /// Applies commands to a new database, and returns a line for each. After a command that halts the state machine,
+    /// the others continue on another new database.
     /// </summary>
-    [Fact]
-    public async Task Commands_of_a_file_are_decided()
+    internal static async Task<string[]> DecideAsync(Func<Task<TestDatabase>> open, IEnumerable<byte[]> commands)
     {
-        string path = Environment.GetEnvironmentVariable(Variable) ?? "";
-        Assert.SkipWhen(path.Length == 0, $"{Variable} names no file. ReleasedNodesTests sets it.");
-        CancellationToken cancellation = TestContext.Current.CancellationToken;
-
-        // The released build runs first and records its newest rule set for the current build.
-        string rulesFile = Path.Join(Path.GetDirectoryName(path), "rule-set");
-        if (!File.Exists(rulesFile))
-        {
-            string newest = RuleSets.Newest.Number.ToString(CultureInfo.InvariantCulture);
-            await File.WriteAllTextAsync(rulesFile, newest, cancellation);
-        }
-
-        int number = int.Parse(await File.ReadAllTextAsync(rulesFile, cancellation), CultureInfo.InvariantCulture);
-        SqlRules rules = RuleSets.All.Single(each => each.Number == number);
-        TestDatabase? database = null;
-        await using StreamWriter decided = File.CreateText(path + ".decided");
-        foreach (string line in await File.ReadAllLinesAsync(path, cancellation))
-        {
-            if (line.Length > 0 && database is not null)
-            {
-                string answer = await DecideAsync(database, Convert.FromHexString(line));
-                await decided.WriteLineAsync(answer.AsMemory(), cancellation);
-                if (!answer.StartsWith("halts", StringComparison.Ordinal))
-                {
-                    continue;
-                }
-            }
-
-            if (database is not null)
-            {
-                await database.DisposeAsync();
-            }
-
-            database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
-        }
-
-        await database!.DisposeAsync();
-    }
-
-    // Words of messages may change between releases. All else may not: codes, rows, steps, and what is stored.
-    private static async Task<string> DecideAsync(TestDatabase database, byte[] command)
-    {
+        var lines = new List<string>();
+        TestDatabase database = await open();
         try
         {
-            SqlAnswer answer = SqlWire.DecodeAnswer((await database.ApplyCommandsAsync(command))[0]);
-            await database.CommitAsync();
-            var text = new StringBuilder();
-            text.Append(CultureInfo.InvariantCulture, $"{answer.Steps} steps; {await database.DigestAsync():x32}; ");
-            text.Append(CultureInfo.InvariantCulture, $"refused {answer.Refusal?.Code ?? 0}; ");
-            foreach (SqlResult result in answer.Results)
+            foreach (byte[] command in commands)
             {
-                string said = result is SqlFailure failure
-                    ? string.Create(CultureInfo.InvariantCulture, $"error {failure.Code}")
-                    : TestDatabase.Text(result);
-                text.Append(said.ReplaceLineEndings(" / ")).Append("; ");
+                try
+                {
+                    lines.Add(await DecideAsync(database, command));
+                }
+                catch (ApplyHaltedException)
+                {
+                    lines.Add("halts");
+                    TestDatabase halted = database;
+                    database = await open();
+                    await halted.DisposeAsync();
+                }
             }
-
-            return text.ToString();
         }
-        catch (ApplyHaltedException halted)
+        finally
         {
-            return $"halts: {halted.Message.ReplaceLineEndings(" ")}";
+            await database.DisposeAsync();
         }
+
+        return [.. lines];
+    }
+
+    // SqlErrorsTests covers the wording of errors. The line has all else: codes, rows, steps, and what is stored.
+    private static async Task<string> DecideAsync(TestDatabase database, byte[] command)
+    {
+        SqlAnswer answer = SqlWire.DecodeAnswer((await database.ApplyCommandsAsync(command))[0]);
+        await database.CommitAsync();
+        uint digest = (uint)(await database.DigestAsync() & uint.MaxValue);
+        var line = new StringBuilder();
+        line.Append(CultureInfo.InvariantCulture, $"{answer.Steps} steps; digest {digest:x8}; ");
+        line.Append(CultureInfo.InvariantCulture, $"refused {answer.Refusal?.Code ?? 0}");
+        foreach (SqlResult result in answer.Results)
+        {
+            string text = result is SqlFailure failure
+                ? string.Create(CultureInfo.InvariantCulture, $"error {failure.Code}")
+                : Abbreviate(TestDatabase.Text(result).Replace("\n", " / ", StringComparison.Ordinal));
+            line.Append("; ").Append(text);
+        }
+
+        return line.ToString();
+    }
+
+    // A hash stands for what is too long or isn't printable.
+    private static string Abbreviate(string text)
+    {
+        string start = string.Concat(text.Take(TextLengthMax).TakeWhile(static c => c is >= ' ' and <= '~'));
+        return start.Length == text.Length
+            ? text
+            : $"{start}...{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 4)}";
     }
 }

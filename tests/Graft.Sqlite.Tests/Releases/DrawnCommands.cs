@@ -4,35 +4,80 @@ using Graft.Swarm;
 
 namespace Graft.Sqlite.Tests;
 
-/// <summary>Writes commands into a file, for <see cref="DecidedCommands"/>.</summary>
-public sealed class DrawnCommands
+/// <summary>Generates the commands of the replay corpus.</summary>
+internal static class DrawnCommands
 {
-    private const string Variable = "GRAFT_DRAWN_COMMANDS";
-    private const string Count = "GRAFT_SQL_SCRIPTS";
+    private const ulong Scripts = 100;
 
-    [Fact]
-    public async Task Commands_are_drawn_into_a_file()
+    /// <summary>Returns scripts of encoded commands. Each script starts on an empty database.</summary>
+    internal static async Task<byte[][][]> DrawAsync()
     {
-        string path = Environment.GetEnvironmentVariable(Variable) ?? "";
-        Assert.SkipWhen(path.Length == 0, $"{Variable} names no file. ReleasedNodesTests sets it.");
-        ulong scripts = ulong.Parse(Environment.GetEnvironmentVariable(Count) ?? "100", CultureInfo.InvariantCulture);
-        CancellationToken token = TestContext.Current.CancellationToken;
-        await using StreamWriter drawn = File.CreateText(path);
-        for (ulong seed = 1; seed <= scripts; seed++)
+        List<IEnumerable<SqlRequest>> scripts =
+        [
+            [.. RequestsOf(RuleChanges()), WithCounters()],
+            RequestsOf(Retries()),
+        ];
+        for (ulong seed = 1; seed <= Scripts; seed++)
         {
-            await drawn.WriteLineAsync(token);
-            foreach (SqlRequest request in new ScriptDraws(new SeededRandom(seed)).Script())
-            {
-                await drawn.WriteLineAsync(Convert.ToHexString(SqlWire.Encode(request)), token);
-            }
+            scripts.Add(new ScriptDraws(new SeededRandom(seed)).Script());
         }
 
-        await drawn.WriteLineAsync(token);
-        await foreach (string call in CallsAsync().Concat(Alterations().Concat(Retries()).ToAsyncEnumerable()))
-        {
-            await drawn.WriteLineAsync(Convert.ToHexString(SqlWire.Encode(TestDatabase.Request(call))), token);
-        }
+        scripts.Add(RequestsOf(Alterations()));
+        scripts.Add(RequestsOf(await CallsAsync().ToArrayAsync(TestContext.Current.CancellationToken)));
+        return [.. scripts.Select(static script => script.Select(static each => SqlWire.Encode(each)).ToArray())];
     }
+
+    private static IEnumerable<SqlRequest> RequestsOf(IEnumerable<string> texts) =>
+        texts.Select(static sql => TestDatabase.Request(sql));
+
+    // Behavior that a rule set has changed, and that random statements rarely reach.
+    private static string[] RuleChanges() =>
+        [
+            "CREATE TABLE p(id INTEGER PRIMARY KEY, a); INSERT INTO p VALUES (1, 'one'), (2, 'two')",
+            "CREATE TABLE c(p REFERENCES p ON DELETE CASCADE); INSERT INTO c VALUES (1), (2)",
+            "CREATE TABLE d(p REFERENCES p DEFERRABLE INITIALLY DEFERRED)",
+            "BEGIN; INSERT INTO d VALUES (9); COMMIT",
+            "PRAGMA foreign_keys=ON",
+            "PRAGMA foreign_keys=OFF; INSERT INTO c VALUES (9)",
+            "PRAGMA foreign_keys=OFF; INSERT INTO p VALUES (3, 'three')",
+            "PRAGMA foreign_keys=OFF; DELETE FROM p WHERE id = 1",
+            "PRAGMA foreign_keys=OFF; CREATE TABLE n(id INTEGER PRIMARY KEY, a); INSERT INTO n SELECT * FROM p; "
+                + "DROP TABLE p; ALTER TABLE n RENAME TO p",
+            "BEGIN; PRAGMA defer_foreign_keys=ON; INSERT INTO c VALUES (4); INSERT INTO p VALUES (4, 'four'); COMMIT",
+            "PRAGMA busy_timeout=5; PRAGMA journal_mode=WAL; PRAGMA user_version=7; PRAGMA user_version",
+            "PRAGMA recursive_triggers=ON; PRAGMA recursive_triggers",
+            "PRAGMA page_count",
+            "PRAGMA optimize",
+            "SELECT name, rootpage FROM sqlite_master ORDER BY name",
+            "ALTER TABLE p ADD COLUMN b DEFAULT 1 CHECK (b > 0)",
+            "ALTER TABLE p ALTER COLUMN a TO a TEXT NOT NULL",
+            "CREATE TEMP TABLE scratch(a); INSERT INTO scratch VALUES (1); SELECT * FROM scratch; DROP TABLE scratch",
+            "CREATE TABLE s(a INTEGER) STRICT",
+            "BEGIN; INSERT INTO s VALUES (1), ('text'); COMMIT",
+            "INSERT INTO p(a) VALUES (datetime('now', 'localtime')), (substr(hex(zeroblob(5000)), -9000))",
+            "INSERT INTO p(a) VALUES (pow(2, 10))",
+            "INSERT INTO p(a) VALUES (ef_add('1.5', '2'))",
+            "CREATE INDEX pa ON p(a); ANALYZE; SELECT * FROM sqlite_stat1 ORDER BY 1, 2",
+            "DROP TABLE sqlite_stat1",
+            "CREATE VIRTUAL TABLE housing USING fts5(a); INSERT INTO housing VALUES ('one two')",
+            "CREATE VIEW found AS SELECT highlight(housing, 0, '[', ']') FROM housing('one'); SELECT * FROM found",
+            "CREATE VIRTUAL TABLE places USING rtree(id, x, y); CREATE TABLE places_stat(a)",
+            "INSERT INTO places_stat VALUES (1)",
+            "CREATE TABLE pragma_table_list(a); INSERT INTO pragma_table_list VALUES (1); DROP TABLE pragma_table_list",
+            "DROP TABLE p; SELECT count(*) FROM c",
+        ];
+
+    // Under statement replication, a client sent the counters of its connection as parameters.
+    private static SqlRequest WithCounters() =>
+        new([
+            new SqlStatement(
+                "INSERT INTO places_stat VALUES (last_insert_rowid() || ' ' || changes()) RETURNING a",
+                [
+                    new SqlParameter("graft_last_insert_rowid", SqlValue.FromInteger(41)),
+                    new SqlParameter("graft_changes", SqlValue.FromInteger(5)),
+                ]
+            ),
+        ]);
 
     // ALTER TABLE flushes full-text indexes, and the releases differ in what the counters show of that.
     private static IEnumerable<string> Alterations()
