@@ -62,8 +62,7 @@ def ship_api() -> None:
 
 
 def test_upgrades_from(commit: str) -> None:
-    with open("tests/Releases/commits.txt", "a", encoding="utf-8") as commits:
-        print(commit, file=commits)
+    Path("tests/Releases/commits.txt").write_text(commit + "\n", "utf-8")
 
 
 def raise_version(version: str, next_version: str) -> None:

@@ -103,15 +103,6 @@ build_released() {
   path=$tree/bin/${1##*/}/release/${1##*/}.dll
 }
 
-# Adds the test that ReleasedNodesTests runs in both versions. Up to 0.4.0, the rule sets were members of SqlRules.
-add_comparison_test() {
-  local file=tests/Graft.Sqlite.Tests/Releases/DecidedCommands.cs owner=RuleSets text
-  [[ -f $path/src/Graft.Sqlite/Engines/RuleSets.cs ]] || owner=SqlRules
-  text=$(sed "s/RuleSets\./$owner./" $file)
-  mkdir -p "$path/${file%/*}"
-  cmp -s - "$path/$file" <<<"$text" || echo "$text" >"$path/$file"
-}
-
 # prepare ITEM
 # Sets $path to the result.
 prepare() {
@@ -139,11 +130,8 @@ prepare() {
       path=$root/artifacts/bin/Graft.Libraries/release/Graft.Libraries.dll
       ;;
     released-cli-*) build_released src/Graft.Cli ;;
+    released-node-*) build_released tools/Graft.NodeProcess ;;
     released-deb-*) path=$("$path/package" deb | tail -n 1) ;;
-    released-tests-*)
-      add_comparison_test
-      build_released tests/Graft.Sqlite.Tests
-      ;;
     *Js)
       check_node
       project=$root/tests/Graft.EndToEnd.Tests/$1

@@ -55,7 +55,7 @@ write_table() {
 
 pending_steps() {
   local name commit recent
-  recent=$(git rev-list "$(tail -n 1 tests/Releases/commits.txt)..HEAD") || return
+  recent=$(git rev-list "$(<tests/Releases/commits.txt)..HEAD") || return
   for name in "${names[@]}"; do
     commit=$(cell "$name" 4)
     [[ -n $commit && $'\n'$recent == *$'\n'"$commit"* && $(cell "$name" 3) != '**Failed'* ]] || echo "$name"

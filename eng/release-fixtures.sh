@@ -41,7 +41,7 @@ pack() {
   python3 - "$output/$1.zip" "$2" <<'PYTHON'
 import pathlib, sys, zipfile
 root = pathlib.Path(sys.argv[2])
-with zipfile.ZipFile(sys.argv[1], "w", zipfile.ZIP_DEFLATED, compresslevel=9) as packed:
+with zipfile.ZipFile(sys.argv[1], "w", zipfile.ZIP_DEFLATED, compresslevel=9, strict_timestamps=False) as packed:
     for path in sorted(root.rglob("*")):
         if (path.is_file() or path.is_dir()) and not (path.match("spare-*") or path.match("*.library")):
             packed.write(path, path.relative_to(root))
@@ -61,8 +61,8 @@ start_node() {
   wait_until curl -sf "http://$address/readyz"
 }
 
-# The features that require effects replication. The webhook is paused before its table changes, so nothing is sent.
-add_effects_features() {
+# The webhook is paused before its table changes, so nothing is sent.
+add_features() {
   admin configuration set changes=on
   admin configuration set write-time-limit=90s
   as_root webhook add audit "http://127.0.0.1:$((port + 1))/" --table people >/dev/null
@@ -73,17 +73,15 @@ add_effects_features() {
     INSERT INTO places VALUES (1, vector32('[1, 0]')), (2, vector32('[0, 1]'))"
 }
 
-# record_server MODE [OPTION]...
 # Accounts, rows and a client session, both in a snapshot and in the log after it.
 record_server() {
-  local mode=$1
-  mkdir -p "$output/$mode" "$work/$mode"/{server,archive}
-  cd "$work/$mode"
+  mkdir -p "$output/effects" "$work/effects"/{server,archive,backup}
+  cd "$work/effects"
   echo "the cluster secret of the release fixtures" >server/secret
   echo "password of ada" >server/ada.password
   chmod 600 server/secret
 
-  start_node "${@:2}"
+  start_node
   admin command "
     CREATE TABLE people(id INTEGER PRIMARY KEY, name TEXT UNIQUE, drawn DEFAULT (random()),
       since DEFAULT CURRENT_TIMESTAMP);
@@ -95,8 +93,7 @@ record_server() {
   admin user add ada read write:orders --new-password-file server/ada.password
   admin user add root admin --no-password
   admin token create root --expires never >server/root.token
-  [[ $mode != switched ]] || as_root configuration set replication=effects --yes
-  [[ $mode == statements ]] || add_effects_features
+  add_features
   post /api/v1/sessions | python3 -c 'import json, sys; print(json.load(sys.stdin)["session"])' >server/session
   as_root snapshot now
   admin user add reports read:people --no-password
@@ -106,12 +103,13 @@ record_server() {
   admin command "DELETE FROM people WHERE name = 'Grace'"
   post /db/execute -H "Idempotency-Key: $(cat server/session)/1" -H "Content-Type: text/plain" \
     -d "INSERT INTO people(name) VALUES ('Barbara')"
-  admin query "SELECT * FROM people" --csv --no-header >"$output/$mode/server-people.csv"
-  if [[ $mode != statements ]]; then
-    as_root changes --from 0 --table people --json --timeout 5s >"$output/$mode/server-changes.jsonl"
-  fi
+  admin query "SELECT * FROM people" --csv --no-header >"$output/effects/server-people.csv"
+  as_root changes --from 0 --table people --json --timeout 5s >"$output/effects/server-changes.jsonl"
+  as_root backup backup/backup.db
+  as_root dump >backup/dump.sql
   stop_node KILL
-  pack "$mode/server" server
+  pack effects/server server
+  pack effects/backup backup
 }
 
 # A node uploads a base snapshot at once only if its log has been compacted, and compaction keeps the last 10,000
@@ -124,18 +122,17 @@ compact_log() {
   stop_node TERM
 }
 
-# record_archive MODE
-# Continues after record_server. The archive of the switched cluster contains its whole log, including the switch.
+# Continues after record_server.
 record_archive() {
-  [[ $1 == switched ]] || compact_log
+  compact_log
   start_node --archive "$PWD/archive"
-  [[ $1 == switched ]] || wait_until has_base
+  wait_until has_base
   admin command "DELETE FROM people WHERE name = 'Edsger'"
   admin command "INSERT INTO people(name) VALUES ('Niklaus')"
-  admin query "SELECT * FROM people" --csv --no-header >"$output/$1/archive-people.csv"
+  admin query "SELECT * FROM people" --csv --no-header >"$output/effects/archive-people.csv"
   wait_until is_archived
   stop_node TERM
-  pack "$1/archive" archive
+  pack effects/archive archive
 }
 
 # A node and its archive, in which transactions that held the write lock delete rows and follow a plain DELETE. The
@@ -288,9 +285,11 @@ pathlib.Path('media/last.txt').write_text('last')
 time.sleep(600)" >../run.log 2>&1 &
   node=$!
   wait_until is_upload_archived
+  "$graft" backup ../run-backup --all -c "$address"
   stop_node TERM
   pack run .
   pack run-archive ../run-archive
+  pack run-backup ../run-backup
 }
 
 # A backup of an application that embeds a node: the Counter example, after it has counted to at least 3.
@@ -303,12 +302,8 @@ record_library() {
   stop_node TERM
 }
 
-record_server effects
-record_archive effects
-record_server statements --replication statements
-record_archive statements
-record_server switched --replication statements --archive "$work/switched/archive"
-record_archive switched
+record_server
+record_archive
 record_undo
 record_databases
 record_copies

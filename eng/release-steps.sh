@@ -32,7 +32,7 @@ step combined 'Backups, archives and undo with all pairs of features' \
 step chaos-start 'Exactly-once writes under real faults' ./chaos --layer start --minutes 15 --seed 2
 step chaos-run 'An unmodified application under real faults' ./chaos --layer run --minutes 15 --seed 2
 step chaos-upgrade 'A rolling upgrade from the previous release' \
-  ./chaos --layer start --released "$(tail -n 1 tests/Releases/commits.txt)"
+  ./chaos --layer start --released "$(<tests/Releases/commits.txt)"
 
 # Together, the long-* steps run what ./test --long adds to --all. A new project or class belongs to one of the two
 # "other" steps.
@@ -66,10 +66,6 @@ end_to_end_step long-packages 'The packages, the image and Native AOT' \
   --filter-trait Job=Packages --max-threads "$(getconf _NPROCESSORS_ONLN)"
 end_to_end_step long-other-processes 'The remaining end-to-end tests' \
   --filter-not-trait Job=Packages --filter-not-class "${large[@]}" "${deployed[@]}"
-while read -r release; do
-  step "long-from-$release" 'An upgrade from an older release' \
-    env "$hang_limit" "GRAFT_RELEASED=$release" ./test --long EndToEnd --filter-trait Uses=Release
-done < <(sed '$d' tests/Releases/commits.txt)
 step long-specification "A sample of EF Core's specification" ./specification --sample
 step long-overload 'The quick tests with too little CPU' env GRAFT_TEST_TIMEOUT_MINUTES=20 ./test --overload
 

@@ -29,10 +29,7 @@ internal sealed class TransientMember(Machine machine, ClusterCommands commands,
             async () =>
             {
                 (int code, string output) = await commands.TypeAsync(cancellation, "stop", address);
-                // The older CLI that --released runs says "is no member".
-                bool isUnknown =
-                    output.Contains("is not a member", StringComparison.Ordinal)
-                    || output.Contains("is no member", StringComparison.Ordinal);
+                bool isUnknown = output.Contains("is not a member", StringComparison.Ordinal);
                 bool isOut = code == 0 || (mayBeOut && isUnknown);
                 mayBeOut |= code == Unknown;
 

@@ -200,11 +200,7 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
                 ended.ExitCode == 1
                 && File.ReadLines(Log)
                     .TakeLast(LastLines)
-                    .Any(static line =>
-                        line.StartsWith("error: the node failed to start", StringComparison.Ordinal)
-                        // The wording of the older CLI that --released runs.
-                        || line.StartsWith("error: the node didn't start", StringComparison.Ordinal)
-                    )
+                    .Any(static line => line.StartsWith("error: the node failed to start", StringComparison.Ordinal))
             )
             {
                 Start();
