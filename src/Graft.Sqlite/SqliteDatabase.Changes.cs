@@ -21,7 +21,7 @@ public sealed partial class SqliteDatabase
     /// <returns>The log position of the change.</returns>
     /// <exception cref="ArgumentOutOfRangeException">A limit is invalid.</exception>
     /// <exception cref="InvalidOperationException">
-    /// The cluster uses statement replication, or a SQLite library without the pre-update hook. Nothing was changed.
+    /// The database must be converted first, or the SQLite library lacks the pre-update hook. Nothing was changed.
     /// </exception>
     /// <exception cref="RejectedException">The change was rejected and will not take effect.</exception>
     /// <exception cref="UnknownOutcomeException">The change may have taken effect. Retrying is safe.</exception>
@@ -34,20 +34,8 @@ public sealed partial class SqliteDatabase
     {
         CallerContext.Leave();
         byte[] command = SqlWire.EncodeChangeRetention(retention);
-        await AgreeBeforeAsync(options.Timeout, cancellation);
-        await CatchUpAsync(cancellation);
-        string? error = ChangeErrors.NeedsEffects;
-        if (Machine.Replication == ReplicationMode.Effects)
-        {
-            WriteResult written = await Group.WriteOwnedAsync(command, options, cancellation);
-            error = SqlWire.DecodeAnswer(written.Answer).Refusal?.Message;
-            if (error is null)
-            {
-                return written.Index;
-            }
-        }
-
-        throw new InvalidOperationException($"The retention of row changes can't be set: {error}.");
+        await RequireConversionAsync("set the retention of row changes", options.Timeout, cancellation);
+        return await WriteSettingAsync(command, options, cancellation);
     }
 
     /// <summary>

@@ -19,7 +19,7 @@ public sealed partial class SqliteDatabase
     /// <exception cref="ArgumentException">An item is malformed, or a name appears twice.</exception>
     /// <exception cref="InvalidOperationException">
     /// A member lacks an extension (<see cref="SqliteOptions.Extensions"/>), the schema uses a function that would be
-    /// hidden, a function can't be declared, or the cluster doesn't support the change. Nothing was changed.
+    /// hidden, a function can't be declared, or the database must be converted first. Nothing was changed.
     /// </exception>
     /// <exception cref="RejectedException">The change was rejected and will not take effect.</exception>
     /// <exception cref="UnknownOutcomeException">The change may have taken effect. Retrying is safe.</exception>
@@ -33,38 +33,26 @@ public sealed partial class SqliteDatabase
         CallerContext.Leave();
         ExtensionList list = ExtensionList.TryParse(string.Join(',', extensions))
             ?? throw new ArgumentException($"Expected {ExtensionList.Syntax}.", nameof(extensions));
-        await AgreeBeforeAsync(options.Timeout, cancellation);
+        await RequireConversionAsync($"set {ExtensionList.Key}", options.Timeout, cancellation);
         await CatchUpAsync(cancellation);
         if (await WhyNotEnableAsync(Group, Machine, list, cancellation) is { } obstacle)
         {
             throw new InvalidOperationException($"{obstacle}.");
         }
 
-        WriteResult written = await Group.WriteOwnedAsync(list.EncodeCommand(), options, cancellation);
-        return SqlWire.DecodeAnswer(written.Answer).Refusal is { } refusal
-            ? throw new InvalidOperationException($"{refusal.Message}.")
-            : written.Index;
+        return await WriteSettingAsync(list.EncodeCommand(), options, cancellation);
     }
 
     /// <summary>Asks each member that stores data for the extensions that a list would add.</summary>
     /// <returns>The obstacle; null if there is none.</returns>
     internal static async Task<string?> WhyNotEnableAsync(
         GraftGroup group,
-        SqliteStateMachine? machine,
+        SqliteStateMachine machine,
         ExtensionList list,
         CancellationToken cancellation
     )
     {
-        if (machine?.EnabledExtensions is not { } enabled)
-        {
-            return ExtensionList.Unsupported;
-        }
-
-        if (list.HasDeclarations && !machine.FiltersExtensions)
-        {
-            return "declaring a function requires Graft 0.6.0 or later on all members";
-        }
-
+        ExtensionList enabled = machine.Extensions.Enabled;
         ExtensionList added = list.WithLabels(list.Labels.Except(enabled.Labels, StringComparer.Ordinal));
         string? obstacles =
             added.Labels.Count == 0

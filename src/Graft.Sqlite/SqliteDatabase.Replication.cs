@@ -1,15 +1,16 @@
 namespace Graft.Sqlite;
 
-/// <content>Switches the cluster from statement replication to effects replication.</content>
+/// <content>The conversion of an old database, and the calls that must wait for it.</content>
 public sealed partial class SqliteDatabase
 {
-    private const string UpgradeUnfinished = "not all members run Graft 0.3.0 or later; finish the upgrade first";
+    private static readonly TimeSpan DefaultConversionWait = TimeSpan.FromSeconds(5);
+
+    private readonly DatabaseConverter _converter = machine.StartConversion(group);
 
     /// <summary>
-    /// Switches the database to <see cref="ReplicationMode.Effects"/> on all nodes, at the same log position. The
-    /// switch can't be undone, and releases before 0.3.0 can't run on the nodes afterwards, even if the switch fails
-    /// partway.
-    /// Does nothing if the database already replicates effects.
+    /// Converts an old database to <see cref="ReplicationMode.Effects"/> now, on all nodes at the same log position.
+    /// The leader does that by itself, but waits longer after each failed attempt. The switch can't be undone. Does
+    /// nothing if the database has been converted.
     /// </summary>
     /// <remarks>
     /// Every member must be reachable. All but witnesses must have the same data, and free disk space for three more
@@ -38,12 +39,7 @@ public sealed partial class SqliteDatabase
     {
         await AgreeBeforeAsync(default, cancellation);
         await CatchUpAsync(cancellation);
-        ReplicationMode mode = Machine.Replication;
-        string? obstacle =
-            mode == ReplicationMode.Effects ? null
-            : Machine.AllowsEffects ? await Group.SwitchPreflight.AskMembersAsync(cancellation)
-            : UpgradeUnfinished;
-        return new SwitchPlan(mode, Machine.CopyBytesMax, obstacle);
+        return await _converter.PlanAsync(cancellation);
     }
 
     /// <summary>Like <see cref="SwitchToEffectsAsync"/>, but returns an obstacle instead of throwing.</summary>
@@ -53,42 +49,48 @@ public sealed partial class SqliteDatabase
     internal async ValueTask<SwitchPlan> TrySwitchToEffectsAsync(CommandSender? sender, CancellationToken cancellation)
     {
         SwitchPlan plan = await PlanSwitchAsync(cancellation);
-        if (plan.Mode == ReplicationMode.Effects || plan.Obstacle is not null)
-        {
-            return plan;
-        }
-
-        TimeSpan timeout = EndTimeout + TimeSpan.FromSeconds(Machine.DatabaseBytes / EndBytesPerSecond);
-        if (
-            await Group.SwitchPreflight.CompareStatesAsync(timeout + Machine.DigestTime, cancellation) is { } difference
-        )
-        {
-            return plan with { Obstacle = difference };
-        }
-
-        WriteResult written = await Group.WriteOwnedAsync(
-            Machine.WithSender(Machine.SwitchCommand(onlyIfNew: false), sender),
-            new WriteOptions { Timeout = timeout },
-            cancellation
-        );
-        if (SqlWire.DecodeAnswer(written.Answer).Refusal is { } refusal)
-        {
-            return plan with { Obstacle = refusal.Message };
-        }
-
-        try
-        {
-            await Group.WaitAsync(ReadConsistency.AtLeast(written.Index), timeout, cancellation);
-        }
-        catch (GraftException)
-        {
-            // The switch is committed, and this node applies it when it has caught up.
-        }
-
-        return plan;
+        return plan.Obstacle is null && Machine.Conversion.IsPending
+            ? plan with
+            {
+                Obstacle = await _converter.ConvertNowAsync(sender, cancellation),
+            }
+            : plan;
     }
 
-    // Agrees on the engine of a new database, and also switches to effects replication if the options ask for it.
+    /// <summary>
+    /// Waits for a conversion that nothing blocks, so that an application that starts together with its node isn't
+    /// refused. Afterwards <see cref="ConversionGate"/> reflects the cluster's state, even if this node was behind.
+    /// </summary>
+    /// <exception cref="RejectedException">This node can't catch up with the leader.</exception>
+    internal ValueTask AwaitConversionAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        Machine.Conversion.IsPending ? AwaitPendingConversionAsync(timeout, cancellation) : default;
+
+    private async ValueTask AwaitPendingConversionAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        long start = Machine.Time.GetTimestamp();
+        timeout = timeout > TimeSpan.Zero ? timeout : DefaultConversionWait;
+        await CatchUpAsync(cancellation);
+        while (
+            Machine.Conversion is { IsPending: true, Obstacle: null } && Machine.Time.GetElapsedTime(start) < timeout
+        )
+        {
+            await Task.Delay(ProposalPause, Machine.Time, cancellation);
+        }
+    }
+
+    /// <summary>Waits until the database exists and has been converted.</summary>
+    /// <exception cref="InvalidOperationException">The conversion is blocked, or takes too long.</exception>
+    private async ValueTask RequireConversionAsync(string action, TimeSpan timeout, CancellationToken cancellation)
+    {
+        await AgreeBeforeAsync(timeout, cancellation);
+        await AwaitConversionAsync(timeout, cancellation);
+        if (Machine.Conversion.WhyNot(action) is { } reason)
+        {
+            throw new InvalidOperationException($"{reason}.");
+        }
+    }
+
+    // Agrees on the engine of a new database, and switches it to effects replication if this node has an executor.
     private async ValueTask<WriteResult> ProposeEngineAsync(WriteOptions options, CancellationToken cancellation)
     {
         if (Machine.CreatesWithEffects)

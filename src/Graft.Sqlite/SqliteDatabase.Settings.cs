@@ -7,8 +7,7 @@ public sealed partial class SqliteDatabase
 {
     /// <summary>
     /// Proposes this node's engine (SQLite library and settings) for the cluster, unless one has already been agreed.
-    /// Every node of a new cluster may propose, and the first proposal wins. That proposal also decides the replication
-    /// mode (<see cref="SqliteOptions.Replication"/>).
+    /// Every node of a new cluster may propose, and the first proposal wins.
     /// </summary>
     /// <param name="timeout">The timeout. Zero means the node's default.</param>
     /// <param name="cancellation">Cancels the wait.</param>
@@ -50,9 +49,7 @@ public sealed partial class SqliteDatabase
     /// <param name="zone">The time zone, from <see cref="SqlTimeZone.Find"/>.</param>
     /// <param name="options">The deadline and session.</param>
     /// <param name="cancellation">Cancels the wait. The change may still take effect.</param>
-    /// <exception cref="InvalidOperationException">
-    /// Some members run a release without time zone support. Nothing was sent.
-    /// </exception>
+    /// <exception cref="InvalidOperationException">The database must be converted first. Nothing was sent.</exception>
     /// <exception cref="RejectedException">The change was rejected and will not take effect.</exception>
     /// <exception cref="UnknownOutcomeException">The change may have taken effect. Repeating it is safe.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
@@ -66,10 +63,7 @@ public sealed partial class SqliteDatabase
         await AgreeBeforeAsync(options.Timeout, cancellation);
         if (Machine.TimeZone is null)
         {
-            throw new InvalidOperationException(
-                "The time zone can't be set yet, because a member runs a release without time zone support. "
-                    + "Upgrade all members first."
-            );
+            await RequireConversionAsync("set the time zone", options.Timeout, cancellation);
         }
 
         await Group.WriteOwnedAsync(SqlWire.Encode(zone), options, cancellation);
@@ -84,9 +78,7 @@ public sealed partial class SqliteDatabase
     /// <param name="options">The deadline and session.</param>
     /// <param name="cancellation">Cancels the wait. The change may still take effect.</param>
     /// <returns>The log position of the change.</returns>
-    /// <exception cref="InvalidOperationException">
-    /// Not all members run a release that has the setting. Nothing was changed.
-    /// </exception>
+    /// <exception cref="InvalidOperationException">The database must be converted first. Nothing was sent.</exception>
     /// <exception cref="RejectedException">The change was rejected and will not take effect.</exception>
     /// <exception cref="UnknownOutcomeException">The change may have taken effect. Retrying is safe.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
@@ -98,24 +90,12 @@ public sealed partial class SqliteDatabase
     {
         CallerContext.Leave();
         await AgreeBeforeAsync(options.Timeout, cancellation);
-        if (Machine.DropTableCascade is not null)
+        if (Machine.DropTableCascade is null)
         {
-            // A node that is still catching up may assume a newer rule set than the cluster uses, so check the result
-            // too.
-            WriteResult written = await Group.WriteOwnedAsync(
-                SqlWire.EncodeDropTableCascade(isOn),
-                options,
-                cancellation
-            );
-            if (SqlWire.DecodeAnswer(written.Answer).Refusal is null)
-            {
-                return written.Index;
-            }
+            await RequireConversionAsync("set drop-table-cascade", options.Timeout, cancellation);
         }
 
-        throw new InvalidOperationException(
-            "drop-table-cascade can't be set until all members run Graft 0.3.0 or later. Finish the upgrade first."
-        );
+        return await WriteSettingAsync(SqlWire.EncodeDropTableCascade(isOn), options, cancellation);
     }
 
     /// <summary>Returns a setting's value as of this node's applied log; zero if it is off or unsupported.</summary>
@@ -133,9 +113,7 @@ public sealed partial class SqliteDatabase
     /// <param name="cancellation">Cancels the wait. The change may still take effect.</param>
     /// <returns>The log position of the change.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The value is outside the setting's range.</exception>
-    /// <exception cref="InvalidOperationException">
-    /// The cluster replicates statements, or a member runs a release without the setting. Nothing was changed.
-    /// </exception>
+    /// <exception cref="InvalidOperationException">The database must be converted first. Nothing was sent.</exception>
     /// <exception cref="RejectedException">The change was rejected and will not take effect.</exception>
     /// <exception cref="UnknownOutcomeException">The change may have taken effect. Retrying is safe.</exception>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
@@ -149,22 +127,8 @@ public sealed partial class SqliteDatabase
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(setting);
         byte[] command = setting.EncodeCommand(value);
-        await AgreeBeforeAsync(options.Timeout, cancellation);
-        if (Machine.ClusterSettings?.Has(setting) != true)
-        {
-            await CatchUpAsync(cancellation);
-        }
-
-        if (Machine.ClusterSettings?.Has(setting) == true)
-        {
-            WriteResult written = await Group.WriteOwnedAsync(command, options, cancellation);
-            if (SqlWire.DecodeAnswer(written.Answer).Refusal is null)
-            {
-                return written.Index;
-            }
-        }
-
-        throw new InvalidOperationException($"{setting.Unsupported}.");
+        await RequireConversionAsync($"set {setting.Key}", options.Timeout, cancellation);
+        return await WriteSettingAsync(command, options, cancellation);
     }
 
     /// <summary>Sets the size limit of a named database. Zero removes the limit.</summary>
@@ -226,13 +190,20 @@ public sealed partial class SqliteDatabase
     public async Task KeepAgreedAsync(CancellationToken cancellation)
     {
         CallerContext.Leave();
-        byte[] lastProposal = [];
+
+        // A change of engine deletes all offers, so the same offer must then be made again.
+        (byte[] lastProposal, string? lastEngine) = ([], null);
         for (int pauses = 0; !cancellation.IsCancellationRequested; pauses++)
         {
             bool mayBeRunning = false;
+            string? engine = Machine.InForce?.Value;
             if (
                 Machine.NextProposal(Group.Members, Group.HasLeaderRole) is { } proposal
-                && (pauses >= PausesUntilRepeated || !proposal.AsSpan().SequenceEqual(lastProposal))
+                && (
+                    pauses >= PausesUntilRepeated
+                    || engine != lastEngine
+                    || !proposal.AsSpan().SequenceEqual(lastProposal)
+                )
                 && (
                     SqlCommandCodec.PeekOwnKind(proposal) != SqlCommandKind.Renew
                     || Machine.Budgets.TryBeginUpgrade(this)
@@ -242,7 +213,7 @@ public sealed partial class SqliteDatabase
                 try
                 {
                     await Group.WriteOwnedAsync(proposal, default, cancellation);
-                    (lastProposal, pauses) = (proposal, 0);
+                    (lastProposal, lastEngine, pauses) = (proposal, engine, 0);
                 }
                 catch (GraftException failure)
                 {
@@ -276,6 +247,18 @@ public sealed partial class SqliteDatabase
         }
 
         Machine.Budgets.EndUpgrade(this);
+    }
+
+    private async ValueTask<LogIndex> WriteSettingAsync(
+        byte[] command,
+        WriteOptions options,
+        CancellationToken cancellation
+    )
+    {
+        WriteResult written = await Group.WriteOwnedAsync(command, options, cancellation);
+        return SqlWire.DecodeAnswer(written.Answer).Refusal is { } refusal
+            ? throw new InvalidOperationException($"{refusal.Message.TrimEnd('.')}.")
+            : written.Index;
     }
 
     // The rounds of additional groups coincide, so that 200 idle databases wake the node once a second, not 200 times.

@@ -59,7 +59,7 @@ public sealed partial class SqliteDatabase
     /// The limit on open transactions or on waiting reads has been reached.
     /// </exception>
     /// <exception cref="TransactionRefusedException">The wait for the write lock timed out.</exception>
-    /// <exception cref="RejectedException">Some cluster members do not support interactive transactions.</exception>
+    /// <exception cref="RejectedException">The database has not been converted yet.</exception>
     /// <exception cref="ReadFailedException">This node's state did not catch up in time.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async ValueTask<SqlTransaction> BeginAsync(
@@ -72,6 +72,8 @@ public sealed partial class SqliteDatabase
         options = SqlTransactionOptions.Validate(options);
         options = timeout > TimeSpan.Zero ? options with { LockTimeout = timeout } : options;
         await AgreeBeforeAsync(timeout, cancellation);
+        await AwaitConversionAsync(timeout, cancellation);
+        Machine.Conversion.ThrowIfPending("begin a transaction");
         OpenTransaction? open = null;
         RejectedException? rejection = null;
         ReadConsistency level = options.Consistency with { PrecedesLock = Machine.Transactions.Locks(options) };

@@ -88,13 +88,14 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     {
         CallerContext.Leave();
         await AgreeBeforeAsync(options.Timeout, cancellation);
-        if (request.ExpectsRowCounts && !Machine.ExpectsRowCounts)
+        if (
+            Machine.Conversion.IsPending
+            && (request.Connection is not null || (request.ExpectsRowCounts && !Machine.ExpectsRowCounts))
+        )
         {
-            // If this request reached the log, it would be rejected as a malformed command, with no useful explanation.
-            throw new RejectedException(
-                RejectReason.Malformed,
-                "expected row counts are not supported until all nodes run a release with this feature; "
-                    + "upgrade all nodes first"
+            await AwaitConversionAsync(options.Timeout, cancellation);
+            Machine.Conversion.ThrowIfPending(
+                request.Connection is null ? "check row counts" : SqliteStateMachine.WriteOnConnection
             );
         }
 

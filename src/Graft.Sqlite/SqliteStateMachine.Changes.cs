@@ -8,9 +8,6 @@ public sealed partial class SqliteStateMachine
     /// </summary>
     public ChangeRetention? ChangeRetention => _replica?.Settings?.Changes;
 
-    /// <inheritdoc cref="SqlRules.ExtendsRowChanges"/>
-    internal bool ExtendsRowChanges => EngineConfig.Current.Rules.ExtendsRowChanges;
-
     /// <summary>The statistics, at most about a second old; null if row changes are off. Thread-safe.</summary>
     internal ChangeStatistics? ChangeStatistics => ChangeRetention is null ? null : _services.Changes.Statistics;
 

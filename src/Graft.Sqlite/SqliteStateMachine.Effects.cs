@@ -67,9 +67,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// directly, and has therefore attached the alarm, can open an executor.
     /// </summary>
     internal bool CreatesWithEffects =>
-        _services.Options.Replication == ReplicationMode.Effects
-        && _services.Alarm is not null
-        && Bootstrap.FirstRules.AllowsEffects;
+        _services.Options.StatementRules is null && _services.Alarm is not null && Bootstrap.FirstRules.AllowsEffects;
 
     /// <summary>Whether the active rule set implies that every member supports effects replication.</summary>
     internal bool AllowsEffects => EngineConfig.Current.Rules.AllowsEffects;

@@ -51,7 +51,16 @@ public sealed partial class SqliteStateMachine
         }
     }
 
-    /// <summary>Whether the cluster uses the engine that this node was started with.</summary>
+    /// <inheritdoc cref="ClusterEngineConfig.NeedsNewerRules"/>
+    internal bool NeedsNewerRules => EngineConfig.NeedsNewerRules;
+
+    /// <inheritdoc cref="ClusterEngineConfig.Refusal"/>
+    internal string? EngineRefusal => EngineConfig.Refusal;
+
+    /// <inheritdoc cref="ClusterEngineConfig.EncodeRaise"/>
+    internal (byte[] Offer, byte[] Renewal)? EncodeRaise() => EngineConfig.EncodeRaise(_self);
+
+    /// <inheritdoc cref="ClusterEngineConfig.IsOwnInForce"/>
     internal bool IsOwnInForce => EngineConfig.IsOwnInForce;
 
     /// <summary>Returns the members that were not started with this node's engine.</summary>
@@ -72,15 +81,16 @@ public sealed partial class SqliteStateMachine
     /// <param name="members">The group's members.</param>
     /// <param name="isLeader">Whether this node is the leader. One proposal of the switch is enough.</param>
     internal byte[]? NextProposal(Membership members, bool isLeader) =>
-        EngineConfig.NextProposal(_self, members, isLeader && Bootstrap.HaveAllJoined(members)) is { } proposal
+        // The leader's DatabaseConverter raises old rules, and needs that node's offer for itself.
+        !(NeedsNewerRules && (isLeader || Conversion.IsHeld))
+        && EngineConfig.NextProposal(_self, members, isLeader && Bootstrap.HaveAllJoined(members)) is { } proposal
         && (IsOwnInForce || HasSpaceForUpgrade)
             ? proposal
         : members.Find(_self) is not null ? TimeZoneProposal
         : null;
 
     /// <summary>
-    /// Gets the time zone that SQL uses for local time; null until all members run a release that supports time zones.
-    /// Thread-safe.
+    /// Gets the time zone that SQL uses for local time; null under SQL rules 1, which have none. Thread-safe.
     /// </summary>
     public SqlTimeZone? TimeZone =>
         EngineConfig.Current.Rules.AgreesOnTimeZone && _replica?.Settings is { } settings
@@ -100,8 +110,7 @@ public sealed partial class SqliteStateMachine
 
     /// <summary>
     /// Whether <c>DROP TABLE</c> runs the foreign key actions of the rows that reference the table, as of this node's
-    /// applied log. Null until all members run a release that has the setting; until then, <c>DROP TABLE</c> always
-    /// cascades. Thread-safe.
+    /// applied log. Null under rule sets without the setting, where <c>DROP TABLE</c> always cascades. Thread-safe.
     /// </summary>
     internal bool? DropTableCascade =>
         EngineConfig.Current.Rules.DropsWithoutCascade ? _replica?.Settings?.DropTableCascade : null;
@@ -136,9 +145,6 @@ public sealed partial class SqliteStateMachine
     /// <summary>The value of the <c>extensions</c> setting; null if the cluster doesn't support it.</summary>
     internal ExtensionList? EnabledExtensions =>
         _replica is EffectsReplica && EngineConfig.Current.Rules.LoadsExtensions ? Extensions.Enabled : null;
-
-    /// <inheritdoc cref="SqlRules.FiltersExtensions"/>
-    internal bool FiltersExtensions => EngineConfig.Current.Rules.FiltersExtensions;
 
     /// <summary>The value of <see cref="DefaultMaxSize"/>; null if the database doesn't support it.</summary>
     internal long? DefaultMaxBytes =>

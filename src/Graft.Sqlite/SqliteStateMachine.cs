@@ -61,12 +61,9 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             );
         }
 
-        if (!Enum.IsDefined(options.Replication))
+        if (options.FindReplicationProblem() is { } problem)
         {
-            throw new ArgumentException(
-                $"Replication must be Statements or Effects, but was {options.Replication}.",
-                nameof(options)
-            );
+            throw new ArgumentException(problem, nameof(options));
         }
 
         _services = new ReplicaServices(options, () => _replica);
@@ -164,10 +161,15 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     internal TimeProvider Time => _services.Time;
 
     /// <summary>
-    /// The command that proposes this node's engine. This is the first command in a new database, and is harmless
-    /// later.
+    /// The command that proposes this node's engine for a new database that replicates statements. The command is
+    /// harmless later.
     /// </summary>
-    internal ReadOnlyMemory<byte> Proposal => SqlCommandCodec.Encode(Bootstrap.FirstEngine.Fingerprint);
+    internal ReadOnlyMemory<byte> Proposal =>
+        SqlCommandCodec.Encode(
+            EngineConfig
+                .Engines.Own.WithRulesUpTo(_services.Options.StatementRules ?? RuleSets.LastForStatements)
+                .Fingerprint
+        );
 
     /// <inheritdoc/>
     public LogIndex Durable => _replica?.Durable ?? LogIndex.Zero;

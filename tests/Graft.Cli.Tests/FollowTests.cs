@@ -22,7 +22,6 @@ public sealed class FollowTests
                 DataDirectory = directory,
                 Listen = new NodeAddress("127.0.0.1", 0),
                 Found = true,
-                Replication = ServerReplication.Mode,
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             };
             await using GraftServer server = await GraftServer.StartAsync(

@@ -84,7 +84,6 @@ public sealed class LoginTests : IDisposable
                     DataDirectory = directory,
                     Listen = new NodeAddress("127.0.0.1", 0),
                     Found = true,
-                    Replication = ServerReplication.Mode,
                     SecretFile = _file,
                     ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
                 },

@@ -45,7 +45,6 @@ public sealed class NodeHttpTests
             DataDirectory = directory.FullName,
             Listen = new NodeAddress("127.0.0.1", 0),
             Found = true,
-            Replication = ServerReplication.Mode,
             ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
         };
         try

@@ -50,7 +50,7 @@ public sealed class ReplicationTests : IDisposable
         Assert.Contains("\"Replication\":\"statements\"", before.Out, StringComparison.Ordinal);
         Assert.Equal("replication: effects (before: statements)\n", switched.Out);
         Assert.Equal("replication: effects (unchanged)\n", repeated.Out);
-        Assert.Contains("restore the backup there", back.Talk, StringComparison.Ordinal);
+        Assert.Contains("no longer offers statement replication", back.Talk, StringComparison.Ordinal);
         Assert.Contains("\"Replication\":\"effects\"", after.Out, StringComparison.Ordinal);
     }
 
@@ -67,7 +67,7 @@ public sealed class ReplicationTests : IDisposable
         await RunAsync(server, 0, "configuration", "set", "write-lock=250ms");
         TestTerminal after = await RunAsync(server, 0, "configuration", "--json");
 
-        Assert.Contains("requires effects replication", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("whose conversion has finished", refused.Talk, StringComparison.Ordinal);
         Assert.StartsWith("write-time-limit: 90s (before: 0s)", set.Out, StringComparison.Ordinal);
         Assert.Contains("\"WriteTimeLimit\":\"90s\",\"WriteLock\":\"0.25s\"", after.Out, StringComparison.Ordinal);
     }
@@ -76,9 +76,7 @@ public sealed class ReplicationTests : IDisposable
     [Trait("Tier", "All")]
     public async Task An_import_updates_the_statistics_of_a_new_cluster()
     {
-        await using GraftServer server = await StartAsync(static options =>
-            options.Replication = ReplicationMode.Effects
-        );
+        await using GraftServer server = await StartAsync(static options => options.StatementRules = null);
         string file = Path.GetTempFileName();
         await File.WriteAllLinesAsync(
             file,
@@ -97,9 +95,7 @@ public sealed class ReplicationTests : IDisposable
     [Fact]
     public async Task A_new_cluster_has_a_write_time_limit()
     {
-        await using GraftServer server = await StartAsync(static options =>
-            options.Replication = ReplicationMode.Effects
-        );
+        await using GraftServer server = await StartAsync(static options => options.StatementRules = null);
 
         TestTerminal shown = await RunAsync(server, 0, "configuration", "--json");
 
@@ -128,7 +124,7 @@ public sealed class ReplicationTests : IDisposable
 
         TestTerminal refused = await RunAsync(server, 6, "configuration", "set", "replication=effects", "--yes");
 
-        Assert.Contains("all members must run Graft 0.3.0", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("the state machine must be SQLite", refused.Talk, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -138,33 +134,46 @@ public sealed class ReplicationTests : IDisposable
 
         await terminal.ExpectAsync(2, "start", "127.0.0.1:0", "--data", _directory.FullName);
 
-        Assert.Contains("GRAFT_REPLICATION: expected statements or effects", terminal.Talk, StringComparison.Ordinal);
+        Assert.Contains("GRAFT_REPLICATION: expected effects", terminal.Talk, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Doctor_recommends_the_switch_only_if_every_member_can_switch()
+    public async Task A_new_node_is_not_started_with_statements()
     {
-        var ready = new NodeVitals { ReplicatesEffects = false, DropTableCascade = false };
-
-        Assert.Contains(Recommendation, $"{Check(ready, ready, new() { IsWitness = true })}", StringComparison.Ordinal);
-        Assert.All(
-            [
-                new NodeVitals(),
-                ready with
-                {
-                    DropTableCascade = null,
-                },
-                ready with
-                {
-                    ReplicatesEffects = true,
-                },
-                ready with
-                {
-                    Program = "gitea",
-                },
-            ],
-            other => Assert.Equal(0, Check(ready, other).Count(CheckLevel.Ok))
+        TestTerminal refused = await new TestTerminal().ExpectAsync(
+            2,
+            ["start", "127.0.0.1:0", "--data", _directory.FullName, "--replication", "statements"]
         );
+
+        Assert.Contains("--replication: a new node can't be started", refused.Talk, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, "is ready for a rolling upgrade")]
+    [InlineData(false, "don't upgrade any node")]
+    public void Doctor_calls_an_older_cluster_ready_for_the_upgrade_only_after_its_switch(bool hasSwitched, string text)
+    {
+        var node = new NodeVitals { Version = "0.6.0", ReplicatesEffects = hasSwitched };
+        ClusterFacts facts = SampleHealth.Facts("n0 n1 n2", node, node, node) with { OfferedVersion = "0.7.0" };
+
+        string checks = $"{SampleHealth.Doctor(facts, VersionRules.Rules, ConversionRules.Rules)}";
+
+        Assert.Contains(text, checks, StringComparison.Ordinal);
+        Assert.Equal(!hasSwitched, checks.Contains(Recommendation, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_blocked_conversion_fails_the_check_and_one_in_progress_does_not()
+    {
+        NodeVitals pending = ConversionRules.AddTo(new() { ReplicatesEffects = false }, "the database", obstacle: null);
+        NodeVitals blocked = ConversionRules.AddTo(pending, "database shop", "the disk is full");
+
+        Checks converting = SampleHealth.Doctor(SampleHealth.Facts("n0 n1", pending, pending), ConversionRules.Rules);
+        Checks failing = SampleHealth.Doctor(SampleHealth.Facts("n0 n1", pending, blocked), ConversionRules.Rules);
+
+        Assert.Equal((1, 0), (converting.Count(CheckLevel.Warn), converting.Count(CheckLevel.Fail)));
+        Assert.Equal(1, failing.Count(CheckLevel.Fail));
+        Assert.Contains("database shop can't be converted: the disk is full", $"{failing}", StringComparison.Ordinal);
     }
 
     [Fact]
@@ -245,7 +254,8 @@ public sealed class ReplicationTests : IDisposable
             DataDirectory = _directory.FullName,
             Listen = new NodeAddress("127.0.0.1", 0),
             Found = true,
-            Replication = ReplicationMode.Statements,
+            StatementRules = RuleSets.Seventh,
+            HoldsConversion = true,
             ConfigureNode = static node =>
                 (node.SegmentBytes, node.LogCacheBytes, node.ElectionTimeout) = (
                     5 << 20,

@@ -229,7 +229,6 @@ public sealed class ReportedOutcomeTests : IDisposable
                 DataDirectory = Path.Combine(_directory, "node"),
                 Listen = new NodeAddress("127.0.0.1", 0),
                 Found = true,
-                Replication = ServerReplication.Mode,
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             },
             TestContext.Current.CancellationToken

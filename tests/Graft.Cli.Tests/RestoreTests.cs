@@ -65,7 +65,6 @@ public sealed class RestoreTests
                     DataDirectory = Path.Combine(directory, "node"),
                     Listen = new NodeAddress("127.0.0.1", 0),
                     Found = true,
-                    Replication = ServerReplication.Mode,
                     ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
                 },
                 TestContext.Current.CancellationToken
@@ -198,7 +197,6 @@ public sealed class RestoreTests
                 DataDirectory = Path.Combine(directory, "node"),
                 Listen = new NodeAddress("127.0.0.1", 0),
                 Found = true,
-                Replication = ServerReplication.Mode,
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             };
             await using GraftServer server = await GraftServer.StartAsync(
@@ -250,7 +248,6 @@ public sealed class RestoreTests
                 DataDirectory = Path.Combine(directory, "node"),
                 Listen = new NodeAddress("127.0.0.1", 0),
                 Found = true,
-                Replication = ServerReplication.Mode,
                 ForeignKeys = isEnforced,
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             };

@@ -13,22 +13,15 @@ public sealed class ConnectionDifferentialTests
 
     [Theory]
     [Trait("Tier", "All")]
-    [InlineData(ReplicationMode.Effects, false)]
-    [InlineData(ReplicationMode.Effects, true)]
-    [InlineData(ReplicationMode.Statements, false)]
-    [InlineData(ReplicationMode.Statements, true)]
-    public async Task Scripts_have_the_same_outcomes_as_in_SQLite(ReplicationMode mode, bool isLibsql)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Scripts_have_the_same_outcomes_as_in_SQLite(bool isLibsql)
     {
         var audit = new ReexecutionAudit();
         await using GraftTestServer server = await GraftTestServer.StartAsync(
             new GraftTestServerOptions
             {
-                Configure = options =>
-                    (options.Replication, options.DefaultTimeout, options.SqlObserver) = (
-                        mode,
-                        HangLimit.Duration,
-                        audit
-                    ),
+                Configure = options => (options.DefaultTimeout, options.SqlObserver) = (HangLimit.Duration, audit),
             },
             Token
         );
@@ -36,15 +29,12 @@ public sealed class ConnectionDifferentialTests
 
         foreach (int seed in ConnectionScript.Seeds)
         {
-            await CompareAsync(ConnectionScript.Generate(seed, mode), isWhole: false);
-            await CompareAsync(ConnectionScript.Generate(seed, mode, isUnit: true), isWhole: true);
+            await CompareAsync(ConnectionScript.Generate(seed), isWhole: false);
+            await CompareAsync(ConnectionScript.Generate(seed, isUnit: true), isWhole: true);
         }
 
-        if (mode == ReplicationMode.Effects)
-        {
-            await CompareAsync(ConnectionScript.WithLargeTemporary(isInTransaction: isLibsql), isWhole: true);
-            Assert.InRange(audit.Entries, 10, int.MaxValue);
-        }
+        await CompareAsync(ConnectionScript.WithLargeTemporary(isInTransaction: isLibsql), isWhole: true);
+        Assert.InRange(audit.Entries, 10, int.MaxValue);
 
         async Task CompareAsync(ConnectionScript script, bool isWhole)
         {

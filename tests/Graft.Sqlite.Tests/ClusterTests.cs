@@ -120,7 +120,7 @@ public sealed class ClusterTests
 
     /// <summary>Members running the first release would treat the command as corrupt.</summary>
     [Fact]
-    public void An_expected_row_count_is_rejected_until_all_members_support_it() =>
+    public void An_expected_row_count_is_rejected_until_the_conversion() =>
         Play(
             static async (world, at, _) =>
             {
@@ -134,7 +134,7 @@ public sealed class ClusterTests
                 );
 
                 Assert.Contains(
-                    "until all nodes run a release with this feature",
+                    "check row counts until the database has been converted",
                     refused.Message,
                     StringComparison.Ordinal
                 );
@@ -490,7 +490,8 @@ public sealed class ClusterTests
                             Inline = true,
                             Time = world.Clock(new SkewedTime(world.World.Time, world.Skews.GetValueOrDefault(name))),
                             Rules = rules ?? RuleSets.Newest,
-                            Replication = replication,
+                            StatementRules = replication == ReplicationMode.Statements ? RuleSets.Seventh : null,
+                            HoldsConversion = true,
                             TimeZone = zoneOf?.Invoke(name),
                             Observer = observer,
                             Extensions = extension is null ? [] : [extension],

@@ -130,17 +130,13 @@ public sealed class RollingChangeTests
     private static void Play(Func<Fleet, Task> story, ulong trailing = 10_000, bool isOfRules = false)
     {
         string root = TestDatabase.NewRoot();
-
-        // The older rule sets predate effects replication.
-        ReplicationMode mode = isOfRules ? ReplicationMode.Statements : TestReplication.Mode;
         try
         {
             MemoryCluster.Play(async world =>
             {
                 world.TrailingEntries = trailing;
-                var fleet = new Fleet(world, root, isOfRules, mode);
+                var fleet = new Fleet(world, root, isOfRules);
                 await fleet.BeginAsync();
-                Assert.Equal(mode, fleet.Machines["a"].Replication);
                 await story(fleet);
                 await fleet.EndAsync();
             });
@@ -165,7 +161,7 @@ public sealed class RollingChangeTests
         );
         private bool _isToldToEnd;
 
-        internal Fleet(MemoryCluster world, string root, bool isOfRules, ReplicationMode mode)
+        internal Fleet(MemoryCluster world, string root, bool isOfRules)
         {
             (World, _root, _isOfRules) = (world, root, isOfRules);
             world.Around = (name, _) =>
@@ -174,10 +170,9 @@ public sealed class RollingChangeTests
                     {
                         Directory = Path.Combine(_root, name),
                         Inline = true,
-                        Replication = mode,
                         Time = world.World.Time,
                         ForeignKeys = _isOfRules || !_isNew.GetValueOrDefault(name),
-                        Rules = _isOfRules && !_isNew.GetValueOrDefault(name) ? RuleSets.First : RuleSets.Newest,
+                        Rules = _isOfRules && !_isNew.GetValueOrDefault(name) ? RuleSets.Seventh : RuleSets.Newest,
                     }
                 );
         }
@@ -199,8 +194,7 @@ public sealed class RollingChangeTests
 
             await WriteAsync(
                 "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE child(p REFERENCES p); CREATE TABLE t(id "
-                    + "INTEGER PRIMARY KEY, r DEFAULT (random()), at DEFAULT CURRENT_TIMESTAMP);"
-                    + "CREATE VIRTUAL TABLE gifts USING rtree(id, x0, x1); CREATE TABLE gifts_content(note)"
+                    + "INTEGER PRIMARY KEY, r DEFAULT (random()), at DEFAULT CURRENT_TIMESTAMP)"
             );
         }
 
@@ -230,16 +224,11 @@ public sealed class RollingChangeTests
 
         internal Task PassAsync(TimeSpan time) => World.World.DelayAsync(time);
 
-        /// <summary>
-        /// Returns whether the new engine is active: foreign keys are no longer enforced, or an R-tree is no longer
-        /// mistaken for a full-text index.
-        /// </summary>
+        /// <summary>Returns whether the new engine is active: it has the newest rules, or no foreign keys.</summary>
         internal async Task<bool> IsChangedAsync()
         {
-            SqlAnswer answer = await WriteAsync(
-                _isOfRules ? "INSERT INTO gifts_content VALUES (1)" : "INSERT INTO child VALUES (1)"
-            );
-            return answer.FirstFailure is null;
+            SqlAnswer answer = await WriteAsync("INSERT INTO child VALUES (1)");
+            return _isOfRules ? Any.Machine.SqlRulesVersion == RuleSets.Newest.Number : answer.FirstFailure is null;
         }
 
         /// <summary>Writes rows one at a time, retrying each until it is acknowledged.</summary>

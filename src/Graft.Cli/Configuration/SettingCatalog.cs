@@ -312,15 +312,11 @@ internal static class SettingCatalog
         "replication",
         "GRAFT_REPLICATION",
         "--replication",
-        "Replication mode of a new cluster: statements or effects. To switch an existing cluster to effects, run "
-            + "'graft configuration set'"
+        "Replication mode, which is always effects"
     )
     {
         Use = SettingUse.Nodes,
-        Default =
-            SqliteOptions.DefaultReplication == ReplicationMode.Effects
-                ? ReplicationModeNames.Effects
-                : ReplicationModeNames.Statements,
+        Default = ReplicationModeNames.Effects,
     };
 
     internal static readonly Setting ElectionTimeout = new(

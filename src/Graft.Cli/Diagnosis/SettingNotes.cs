@@ -69,22 +69,6 @@ internal static class SettingNotes
             }
         }
 
-        // A node reports drop-table-cascade once the SQL rules that the switch requires are in force.
-        if (
-            nodes.Exists(static each => !each.IsWitness)
-            && nodes.TrueForAll(static each =>
-                each is { IsWitness: true } or { ReplicatesEffects: false, DropTableCascade: not null }
-            )
-        )
-        {
-            checks.Add(
-                CheckLevel.Warn,
-                "the cluster replicates statements, so transactions take no write lock",
-                "switch to effects replication, in which only the leader runs SQL:",
-                $"graft configuration set replication=effects --dry-run{facts.CommandSuffix}"
-            );
-        }
-
         if (nodes.Find(static each => each.ChangesBytesMax is not null) is { } on)
         {
             checks.Add(

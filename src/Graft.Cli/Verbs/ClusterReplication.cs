@@ -15,8 +15,7 @@ internal static class ClusterReplication
     /// <param name="source">Where the value was specified, for error messages.</param>
     /// <exception cref="FailureException">No mode has that name.</exception>
     internal static ReplicationMode Parse(string text, string source) =>
-        ReplicationModeNames.Parse(text)
-        ?? throw Failure.Usage($"{source}: expected statements or effects, found '{text}'");
+        ReplicationModeNames.Parse(text) ?? throw Failure.Usage($"{source}: expected effects, found '{text}'");
 
     /// <summary>Runs <c>graft configuration set replication=VALUE</c>.</summary>
     internal static async Task<int> SetAsync(
@@ -76,7 +75,7 @@ internal static class ClusterReplication
                 + "transactions fail; reads continue",
             $"each node needs {Words.Bytes(plan.GetProperty("disk_needed").GetInt64())} of free disk space",
             "the log and the archive grow faster afterwards",
-            "the switch can't be undone, and releases before 0.3.0 can't run on the nodes",
+            "the switch can't be undone",
         ];
 
     private static string PlanJson(JsonElement plan, string mode) => JsonText.OfKind("ReplicationPlan", json =>
@@ -106,7 +105,7 @@ internal static class ClusterReplication
         throw new FailureException(
             new Failure(FailureCode.Refused, "this cluster doesn't support the setting replication")
             {
-                Facts = ["the state machine must be SQLite, and all members must run Graft 0.3.0 or later"],
+                Facts = ["the state machine must be SQLite"],
                 Outcome = Outcome.NotApplied,
                 Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
             }

@@ -99,9 +99,8 @@ internal static class StartVerb
     private static readonly Option<string?> Replication = Globals.Choice(
         "--replication",
         null,
-        $"Replication mode of a new cluster (default {SettingCatalog.Replication.Default})",
-        "statements",
-        "effects"
+        "Replication mode, which is always effects",
+        ReplicationModeNames.Effects
     );
 
     private static readonly Option<bool> RequireCert = new("--require-cert")
@@ -313,6 +312,11 @@ internal static class StartVerb
             if (program is not null && server.Replication == ReplicationMode.Effects)
             {
                 throw Failure.Usage($"{source}: effects requires SQLite, so it excludes --fsm");
+            }
+
+            if (server.FindReplicationProblem(source) is { } problem)
+            {
+                throw Failure.Usage(problem.TrimEnd('.'));
             }
         }
 

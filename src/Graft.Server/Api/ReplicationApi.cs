@@ -13,8 +13,7 @@ namespace Graft.Server;
 internal sealed class ReplicationApi(ISqlDatabase database)
 {
     private const string NoWayBack =
-        "a cluster that replicates effects can't return to statements. Make a backup with graft backup, create a new "
-        + "cluster with --replication statements, and restore the backup there";
+        "Graft no longer offers statement replication, so a cluster that replicates effects can't return to it";
 
     internal async Task ChangeAsync(RequestContext exchange)
     {
@@ -53,8 +52,8 @@ internal sealed class ReplicationApi(ISqlDatabase database)
     private static string Explain(SwitchPlan plan) =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"the switch to effects replication can't be undone, and releases before 0.3.0 can't run on the nodes "
-                + $"afterwards. Writes pause for about {plan.Pause.TotalSeconds} s, and each node needs "
+            $"the switch to effects replication can't be undone. "
+                + $"Writes pause for about {plan.Pause.TotalSeconds} s, and each node needs "
                 + $"{(plan.DiskBytes >> 20) + 1} MiB of free disk space. To switch, add \"confirm\":true to the body"
         );
 
@@ -81,5 +80,5 @@ internal sealed class ReplicationApi(ISqlDatabase database)
     }
 
     private static RequestRefusedException Malformed() =>
-        new("""the body must be {"mode":"effects"} or {"mode":"statements"}, optionally with "confirm":true""");
+        new("""the body must be {"mode":"effects"}, optionally with "confirm":true""");
 }

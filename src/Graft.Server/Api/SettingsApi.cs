@@ -96,9 +96,9 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
 
         // A node that is still catching up may assume another rule set than the cluster uses.
         await cluster.Group.WaitAsync(ReadConsistency.Linearizable, exchange.Timeout, exchange.Aborted);
-        if (setting.Read(machine) is null)
+        if (machine is null || setting.Read(machine) is null)
         {
-            throw Conflict(setting.Unsupported);
+            throw Conflict(machine?.Conversion.WhyNot($"set {setting.Key}") ?? setting.Unsupported);
         }
 
         if (

@@ -138,14 +138,9 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
             );
         }
 
-        bool isUpgraded = (await CatchUpAsync(exchange)).ExtendsRowChanges;
-        if (rows && !isUpgraded)
+        if ((await CatchUpAsync(exchange)).Conversion.WhyNot("add a webhook") is { } reason)
         {
-            throw new RequestRefusedException(
-                StatusCodes.Status409Conflict,
-                "a webhook can send copies of rows only once all members run version 0.4.0 or later; finish the "
-                    + "upgrade, and check graft status"
-            );
+            throw new RequestRefusedException(StatusCodes.Status409Conflict, reason);
         }
 
         string id = Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(8));
@@ -153,7 +148,7 @@ internal sealed class WebhooksApi(ClusterView cluster, ISqlDatabase database, Ch
         {
             Cluster = cluster.Node.Cluster.Value,
             IncludesRows = rows,
-            PartLimits = isUpgraded ? [WebhookMessageBuilder.DefaultLimit] : [],
+            PartLimits = [WebhookMessageBuilder.DefaultLimit],
             Progress = await StartAtAsync(exchange, new ChangeStreamOptions { From = from, Tables = tables }, rows),
         };
         await PutAsync(exchange, webhook, showsSecret: true);

@@ -159,7 +159,7 @@ internal sealed partial class WebhookDispatcher : IAsyncDisposable
                     Volatile.Read(ref _urgentChange).TrySetResult()
                 )
                 {
-                    IsClusterUpgraded = () => _database.Machine!.ExtendsRowChanges,
+                    IsClusterUpgraded = () => !_database.Machine!.Conversion.IsPending,
                     OwnsRevision = _ownRevisions.Remove(webhook.Id, out long own) && own == webhook.Revision,
                 };
                 _running.Add(new Running(sender, _database, term));

@@ -29,7 +29,7 @@ internal sealed class WebhookSender(Webhook webhook, WebhookClient client, TimeP
     /// <summary>The current progress, which may be ahead of the replicated progress. Thread-safe.</summary>
     internal WebhookProgress Progress => Volatile.Read(ref _progress);
 
-    /// <summary>Returns whether all members can store part limits, which those of version 0.3.0 can't.</summary>
+    /// <summary>Returns whether the database has been converted. Older rule sets can't store part limits.</summary>
     internal Func<bool> IsClusterUpgraded { get; init; } = static () => true;
 
     /// <summary>Whether this leader stored the revision, so no other sender can report a copy as done.</summary>

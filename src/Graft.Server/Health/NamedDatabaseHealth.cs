@@ -93,6 +93,11 @@ internal sealed class NamedDatabaseHealth(ClusterView cluster, TimeProvider time
             vitals = vitals with { Library = $"database {name}: {library}" };
         }
 
+        if (machine.Conversion.IsPending)
+        {
+            vitals = ConversionRules.AddTo(vitals, $"database {name}", machine.Conversion.Obstacle);
+        }
+
         if (WebhookStatus.OfAll(machine, cluster.Node.Cluster, time.GetUtcNow()) is [_, ..] webhooks)
         {
             vitals = vitals with

@@ -180,12 +180,14 @@ internal sealed class NodeHealthCollector : IDisposable
             Trouble = status.WithNames(status.Halted?.Message ?? status.Divergence ?? ""),
             IsHalted = status.Halted is not null,
             IsDiskFull = status.Disk.IsFull,
-            Library = machine?.ExplainLibrary(status.Membership) ?? "",
+            Library = status.WithNames(machine?.ExplainLibrary(status.Membership) ?? ""),
             TimeZone = machine?.TimeZone?.Name ?? "",
             DropTableCascade = machine?.DropTableCascade,
             ClusterSettings = machine?.ClusterSettings?.ToText() ?? "",
             ReplicatesEffects =
-                machine is not null && !status.IsWitness ? machine.Replication == ReplicationMode.Effects : null,
+                machine is not null && !status.IsWitness
+                    ? !machine.HasAgreed || machine.Replication == ReplicationMode.Effects
+                    : null,
             Damage = machine?.StructuralDamage ?? "",
             ExecutorProblem = status.Execution?.Problem ?? "",
             IsExecuting = status.Execution?.QueueLength > 0,
@@ -219,6 +221,11 @@ internal sealed class NodeHealthCollector : IDisposable
             ),
         };
         vitals = ReplicatedSettings.AddTo(vitals, machine);
+        if (machine is { Conversion.IsPending: true } && !status.IsWitness)
+        {
+            vitals = ConversionRules.AddTo(vitals, "the database", machine.Conversion.Obstacle);
+        }
+
         string shared = $"{machine?.EnabledExtensions?.Shared}";
         vitals = ExtensionFacts.Shared.Set(vitals, shared.Length > 0 ? shared : null);
         vitals = ActivityHealth.AddTo(vitals, machine?.Activity.List(includesSql: false) ?? []);

@@ -1,4 +1,3 @@
-using Graft.Sqlite;
 using Microsoft.Extensions.Logging;
 
 namespace Graft.Server;
@@ -19,38 +18,6 @@ public sealed partial class GraftServer
     private void LogWaiting(string text) => Write(Log.Waits, text);
 
     private void Warn(string text) => Write(Log.Guesses, text);
-
-    private async Task WarnOfOtherModeAsync(Task agreed)
-    {
-        if (_options.ExplicitReplication is not { } wanted)
-        {
-            return;
-        }
-
-        await agreed;
-        try
-        {
-            // A node that is still replaying the log may not have reached the switch yet.
-            await Database.Group.WaitAsync(ReadConsistency.Linearizable, default, _ended.Token);
-        }
-        catch (Exception exception) when (exception is GraftException or OperationCanceledException)
-        {
-            return;
-        }
-
-        if (Database.Machine.Replication is var actual && actual != wanted)
-        {
-            Warn(
-                $"This node was started with replication={ReplicationModeNames.Of(wanted)}, which applies only to a "
-                    + $"new cluster. The cluster replicates {ReplicationModeNames.Of(actual)}."
-                    + (
-                        wanted == ReplicationMode.Effects
-                            ? " To switch, run: graft configuration set replication=effects"
-                            : ""
-                    )
-            );
-        }
-    }
 
     private void Write(Action<ILogger, string> message, string text)
     {

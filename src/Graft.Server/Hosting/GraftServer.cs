@@ -503,8 +503,13 @@ public sealed partial class GraftServer : IAsyncDisposable
     // starts without a quorum waits only briefly for agreement, and then serves local reads.
     private async Task AgreeAsync(CancellationToken cancellation)
     {
+        if (_options.Replication == ReplicationMode.Statements)
+        {
+            Warn(ReplicationModeNames.Ignored("The setting 'replication'"));
+        }
+
         Task agreed = AgreeOnceAsync();
-        _agreeing = Task.WhenAll(Database.KeepAgreedAsync(_ended.Token), WarnOfOtherModeAsync(agreed));
+        _agreeing = Task.WhenAll(Database.KeepAgreedAsync(_ended.Token), agreed);
         try
         {
             // A removed node can never reach agreement.

@@ -311,14 +311,10 @@ public sealed class ServerOptions
     public SqlTimeZone? TimeZone { get; set; }
 
     /// <summary>
-    /// The replication mode of a new cluster. An existing cluster keeps its mode. To switch an existing cluster to
-    /// effects replication, call <see cref="SqliteDatabase.SwitchToEffectsAsync"/>.
+    /// The replication mode, which is always <see cref="ReplicationMode.Effects"/>. For
+    /// <see cref="ReplicationMode.Statements"/>, a node that has data logs a warning, and a new node doesn't start.
     /// </summary>
-    public ReplicationMode Replication
-    {
-        get => ExplicitReplication ?? Sqlite.SqliteOptions.DefaultReplication;
-        set => ExplicitReplication = value;
-    }
+    public ReplicationMode Replication { get; set; } = ReplicationMode.Effects;
 
     /// <summary>
     /// Creates a custom state machine to use instead of the SQLite database. Must be the same on every node. The SQL
@@ -337,9 +333,6 @@ public sealed class ServerOptions
 
     internal ArchiveSettings ArchiveSettings => new(Archive, ArchiveKeyFile, ArchiveRetention, DataDirectory);
 
-    /// <summary>The value that <see cref="Replication"/> was set to; null if it was not set.</summary>
-    internal ReplicationMode? ExplicitReplication { get; private set; }
-
     /// <summary>The operator's budget, which the host may have reduced to <see cref="MemoryBytes"/>.</summary>
     internal long? RequestedMemoryBytes { get; set; }
 
@@ -348,6 +341,12 @@ public sealed class ServerOptions
 
     /// <summary>The node's newest SQL rule set. Tests lower it to write an older release's data.</summary>
     internal SqlRules SqlRules { get; set; } = RuleSets.Newest;
+
+    /// <inheritdoc cref="Sqlite.SqliteOptions.StatementRules"/>
+    internal SqlRules? StatementRules { get; set; }
+
+    /// <inheritdoc cref="Sqlite.SqliteOptions.HoldsConversion"/>
+    internal bool HoldsConversion { get; set; }
 
     /// <summary>SQLite's share of <see cref="MemoryBytes"/>; null if there is no budget.</summary>
     internal SqliteMemory? SqliteMemory =>
@@ -410,13 +409,21 @@ public sealed class ServerOptions
             Library = SqliteLibrary,
             Extensions = [.. Extensions],
             TimeZone = TimeZone,
-            Replication = Replication,
             Memory = SqliteMemory,
             Observer = SqlObserver,
             Rules = SqlRules,
+            StatementRules = StatementRules,
+            HoldsConversion = HoldsConversion,
         };
         return _foreignKeys is { } foreignKeys ? options with { ForeignKeys = foreignKeys } : options;
     }
+
+    /// <summary>Returns why this node can't start with its <see cref="Replication"/>; null if it can.</summary>
+    /// <param name="setting">The name of the option, flag or variable that has the value.</param>
+    internal string? FindReplicationProblem(string setting) =>
+        ReplicationModeNames.FindProblem(Replication, setting, () =>
+            DataDirectory is not null && Directory.Exists(Path.Combine(DataDirectory, "log"))
+        );
 
     /// <exception cref="ArgumentException">
     /// A value is out of range, or two settings conflict. The message lists all problems.
@@ -470,7 +477,8 @@ public sealed class ServerOptions
             RequestsBytesMax >= RequestBytesMax,
             $"RequestsBytesMax ({RequestsBytesMax}) must be at least RequestBytesMax ({RequestBytesMax})."
         );
-        Require(Enum.IsDefined(Replication), $"Replication ({Replication}) must be Statements or Effects.");
+        string? replicationFault = FindReplicationProblem(nameof(Replication));
+        Require(replicationFault is null, replicationFault ?? "");
         Require(HttpConnectionsMax > 0, $"HttpConnectionsMax ({HttpConnectionsMax}) must be positive.");
         foreach (string host in WebhookHosts)
         {

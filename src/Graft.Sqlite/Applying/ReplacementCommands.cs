@@ -166,7 +166,7 @@ internal sealed class ReplacementCommands(
 
         if (error is not null)
         {
-            engineConfig.RecordRefusal($"because {error}");
+            engineConfig.RecordRefusal(error);
         }
 
         return error;

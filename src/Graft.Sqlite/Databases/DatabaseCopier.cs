@@ -131,15 +131,9 @@ internal sealed class DatabaseCopier(DatabaseHost host)
 
     private async Task ThrowIfUnsupportedAsync(CopyRequest request, CancellationToken cancellation)
     {
-        string? problem = await host.Lifecycle.FindCreationProblemAsync(request.Timeout, cancellation);
-        if (problem is not null || host.Default.AgreedRules is not { CopiesDatabases: true })
+        if (await host.Lifecycle.FindCreationProblemAsync(request.Timeout, cancellation) is { } problem)
         {
-            throw new DatabaseException(
-                DatabaseError.Unsupported,
-                problem
-                    ?? "Databases can't be copied until the upgrade to Graft 0.6.0 or later is final. Upgrade all "
-                        + "members, and check the progress with: graft status"
-            );
+            throw new DatabaseException(DatabaseError.Unsupported, problem);
         }
     }
 

@@ -102,6 +102,7 @@ internal sealed class DatabaseHost : IAsyncDisposable
             {
                 IsNamed = true,
                 Replication = ReplicationMode.Effects,
+                StatementRules = null,
                 TimeZone = null,
                 Disk = _files.DiskOf(id),
             }

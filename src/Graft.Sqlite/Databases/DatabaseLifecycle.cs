@@ -243,13 +243,10 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         await host.CatchUpAsync(attempts.Left, attempts.Cancellation);
         HostedDatabase first = host.Find(GraftNode.DefaultGroup)!;
         await first.Database.AgreeBeforeAsync(attempts.Left, attempts.Cancellation);
-        if (first.Machine.AgreedRules is not { HasNamedDatabases: true })
+        await first.Database.AwaitConversionAsync(attempts.Left, attempts.Cancellation);
+        if (first.Machine.Conversion.WhyNot("create another database") is { } reason)
         {
-            throw new DatabaseException(
-                DatabaseError.Unsupported,
-                "Databases can't be created until the upgrade to Graft 0.5.0 or later is final. Upgrade all members, "
-                    + "and check the progress with: graft status"
-            );
+            throw new DatabaseException(DatabaseError.Unsupported, $"{reason}.");
         }
 
         if (Array.Exists(first.Group.Members.Members.ToArray(), static member => member.IsWitness))

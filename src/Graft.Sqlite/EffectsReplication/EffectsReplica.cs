@@ -149,7 +149,7 @@ internal sealed class EffectsReplica : IReplica
 
         if (effects.RejectsEngine && SqlAnswerCodec.Decode(applied.Result.ToArray()).FirstFailure is { } refusal)
         {
-            _services.EngineConfig.RecordRefusal($"because {refusal.Message}");
+            _services.EngineConfig.RecordRefusal(refusal.Message);
         }
 
         return HasReplacement || effects.ChangesSettings;

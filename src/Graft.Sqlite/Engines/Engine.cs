@@ -23,6 +23,13 @@ internal sealed class Engine(SqliteLibrary library, bool foreignKeys, SqlRules r
     internal bool OnlyHasNewerRulesThan(Engine other) =>
         Library == other.Library && ForeignKeys == other.ForeignKeys && Rules.Number > other.Rules.Number;
 
+    /// <summary>Returns this engine, or the same one with older rules if its own are newer than the limit.</summary>
+    internal Engine WithRulesUpTo(SqlRules limit) =>
+        Rules.Number <= limit.Number ? this : new Engine(Library, ForeignKeys, limit);
+
+    /// <summary>This engine with rules up to <see cref="RuleSets.LastForStatements"/>. Thread-safe.</summary>
+    internal Engine ForStatements => field ??= WithRulesUpTo(RuleSets.LastForStatements);
+
     /// <summary>The fingerprint by which nodes identify this engine.</summary>
     internal Fingerprint Fingerprint { get; } = FingerprintProbe.Of(library, foreignKeys, rules);
 }

@@ -245,6 +245,12 @@ internal static class RuleSets
         ChecksValuesFirst = true,
     };
 
+    /// <summary>
+    /// The newest set under which statements are replicated, and the one to which a conversion raises older sets. All
+    /// supported releases have this set.
+    /// </summary>
+    internal static SqlRules LastForStatements => Seventh;
+
     /// <summary>All rule sets in this build, oldest first.</summary>
     internal static IReadOnlyList<SqlRules> All { get; } =
     [First, Second, Third, Fourth, Fifth, Sixth, Seventh, Eighth];

@@ -9,8 +9,12 @@ internal sealed class DatabaseUpkeep(QueryService queries, TimeProvider time) : 
 
     internal StatisticsSchedule Statistics { get; } = new(queries, time);
 
+    /// <summary>The rounds that convert an old database.</summary>
+    internal PeriodicWork Conversion { get; } = new(time, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1));
+
     public void Dispose()
     {
+        Conversion.Dispose();
         Uploads.Dispose();
         Statistics.Dispose();
     }

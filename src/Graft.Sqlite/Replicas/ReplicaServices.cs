@@ -48,7 +48,9 @@ internal sealed class ReplicaServices
         )
         {
             Extensions = ExtensionCheck.Load(options.Extensions, library),
+            ReplicatesEffects = () => current()?.Mode == ReplicationMode.Effects,
         };
+        Conversion = new ConversionGate(EngineConfig, () => Alarm is null) { IsHeld = options.HoldsConversion };
         Writer = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true, isOnDemand: options.IsNamed);
         Transactions = new TransactionManager(
             () => ForClient(current()?.TransactionSource),
@@ -99,6 +101,8 @@ internal sealed class ReplicaServices
     internal SqliteWorker Writer { get; }
 
     internal ClusterEngineConfig EngineConfig { get; }
+
+    internal ConversionGate Conversion { get; }
 
     /// <inheritdoc cref="ClusterEngineConfig.Extensions"/>
     internal ExtensionSet Extensions => EngineConfig.Extensions;

@@ -5,9 +5,6 @@ namespace Graft.Sqlite;
 /// <summary>Options for storing a replicated database on this node.</summary>
 public sealed record SqliteOptions
 {
-    /// <summary>The replication mode of a new database, for the library, the server and the CLI.</summary>
-    internal const ReplicationMode DefaultReplication = ReplicationMode.Effects;
-
     /// <summary>
     /// Gets the data directory, which is created if missing. The directory must be on a local disk and used only by
     /// this node. Each group has its own subdirectory.
@@ -43,12 +40,10 @@ public sealed record SqliteOptions
     public SqlTimeZone? TimeZone { get; init; }
 
     /// <summary>
-    /// Gets the replication mode of a new database. The default is <see cref="ReplicationMode.Effects"/>. The node
-    /// that first agrees on an engine decides, so use the same value on all nodes. An existing database keeps its mode
-    /// until <c>SqliteDatabase.SwitchToEffectsAsync</c> is called. A state machine that the application wraps or drives
-    /// directly ignores this option.
+    /// Gets the replication mode, which is always <see cref="ReplicationMode.Effects"/>. For
+    /// <see cref="ReplicationMode.Statements"/>, a node that has data logs a warning, and a new node doesn't start.
     /// </summary>
-    public ReplicationMode Replication { get; init; } = DefaultReplication;
+    public ReplicationMode Replication { get; init; } = ReplicationMode.Effects;
 
     /// <summary>Gets the maximum number of concurrent queries. Further queries wait. Must be positive.</summary>
     public int ReadersMax { get; init; } = 16;
@@ -143,6 +138,12 @@ public sealed record SqliteOptions
     /// <summary>The rule set that this node offers. Tests set an older one to emulate an earlier release.</summary>
     internal SqlRules Rules { get; init; } = RuleSets.Newest;
 
+    /// <summary>For tests: makes a new database replicate statements under this rule set, like an old one.</summary>
+    internal SqlRules? StatementRules { get; init; }
+
+    /// <summary>For tests: whether an old database is converted only on request.</summary>
+    internal bool HoldsConversion { get; init; }
+
     /// <summary>
     /// Whether to maintain <see cref="SqliteStateMachine.IsRebuilding"/>. The owner must then call
     /// <see cref="SqliteStateMachine.EndRebuild"/>.
@@ -162,6 +163,12 @@ public sealed record SqliteOptions
     /// <summary>The clock in use.</summary>
     internal TimeProvider Clock => Time ?? TimeProvider.System;
 #pragma warning restore RS0030
+
+    /// <summary>Returns why <see cref="Replication"/> is invalid; null if it is valid.</summary>
+    internal string? FindReplicationProblem() =>
+        ReplicationModeNames.FindProblem(Replication, nameof(Replication), () =>
+            System.IO.Directory.Exists(Directory) && System.IO.Directory.EnumerateDirectories(Directory).Any()
+        );
 
     internal NodeBudgets CreateBudgets() =>
         new(Memory ?? (MemoryBytes is { } bytes ? new SqliteMemory(new(bytes)) : null), Clock, ReadersMax);

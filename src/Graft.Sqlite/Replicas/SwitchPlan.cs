@@ -18,5 +18,9 @@ internal sealed record SwitchPlan(ReplicationMode Mode, long DatabaseBytes, stri
     internal long DiskBytes => Copies * DatabaseBytes;
 
     /// <summary>An estimate of how long writes wait, rounded up to whole seconds.</summary>
-    internal TimeSpan Pause => TimeSpan.FromSeconds(Math.Ceiling(DatabaseBytes / 1e9 * SecondsPerGigabyte));
+    internal TimeSpan Pause => PauseFor(DatabaseBytes);
+
+    /// <summary>Returns <see cref="Pause"/> for a database of a given size.</summary>
+    internal static TimeSpan PauseFor(long bytes) =>
+        TimeSpan.FromSeconds(Math.Max(1, Math.Ceiling(bytes / 1e9 * SecondsPerGigabyte)));
 }

@@ -20,7 +20,7 @@ internal sealed class ReplicatedSetting(string key, SettingSyntax syntax)
     internal required string Help { get; init; }
 
     /// <summary>What a cluster needs to support the setting, for error messages.</summary>
-    internal required string Requirement { get; init; }
+    internal string Requirement { get; init; } = "a SQLite database whose conversion has finished";
 
     /// <summary>Encodes the command that stores a value.</summary>
     internal required Func<object, byte[]> Encode { get; init; }
@@ -56,11 +56,7 @@ internal sealed class ReplicatedSetting(string key, SettingSyntax syntax)
     internal Func<object, string>? Effect { get; init; }
 
     /// <summary>The error of a cluster that doesn't meet the <see cref="Requirement"/>.</summary>
-    internal string Unsupported
-    {
-        get => field ?? $"{key} can't be set: it requires {Requirement}";
-        init;
-    }
+    internal string Unsupported => $"{key} can't be set: it requires {Requirement}";
 
     /// <summary>Whether the setting exists in a named database, or else in the default one.</summary>
     internal bool AppliesTo(bool isNamed) => Scope == SettingScope.Every || isNamed == (Scope == SettingScope.Named);

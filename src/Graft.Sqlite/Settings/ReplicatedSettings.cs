@@ -15,7 +15,6 @@ internal static class ReplicatedSettings
                 + "Changing the time zone does not change stored values. If the rules of your time zone change, such "
                 + "as the daylight saving dates, update the tzdata package on the machine that runs the command, or on "
                 + "the node that receives the HTTP request. Then set time-zone again.",
-            Requirement = "a SQLite cluster whose members all run a release that supports time zones",
             Default = SqlTimeZone.Utc.Name,
             Encode = static value => SqlWire.Encode((SqlTimeZone)value),
             Current = static machine => machine.TimeZone,
@@ -29,7 +28,6 @@ internal static class ReplicatedSettings
             Help =
                 "If drop-table-cascade is on, DROP TABLE runs foreign key actions such as ON DELETE CASCADE. The "
                 + "default is off, so that a migration can rebuild a table without losing the rows that reference it.",
-            Requirement = "a SQLite cluster whose members all run Graft 0.3.0 or later",
             Encode = static value => SqlWire.EncodeDropTableCascade((bool)value),
             Current = static machine => machine.DropTableCascade,
             Reported = static vitals => vitals.DropTableCascade,
@@ -45,8 +43,6 @@ internal static class ReplicatedSettings
             Help =
                 "If changes is on, the cluster retains row changes, by default for 24 hours and up to 1 GiB. Turning "
                 + "it off discards the retained changes. See graft help row-changes.",
-            Requirement = "effects replication",
-            Unsupported = ChangeErrors.NeedsEffects,
             IsRestoredIfMissing = true,
             IsHiddenByDefault = true,
             Encode = static value => SqlWire.EncodeChangeRetention(value as ChangeRetention),
@@ -62,7 +58,6 @@ internal static class ReplicatedSettings
                 "The extensions setting lists, as NAME@VERSION, the extensions that SQL can use. Every node must have "
                 + "loaded them. NAME@VERSION:FUNCTION also declares an unmarked function to be deterministic and "
                 + "harmless. See graft help extensions.",
-            Requirement = "effects replication, and Graft 0.5.0 or later on all members",
             Default = ExtensionList.NoneText,
             IsHiddenByDefault = true,
 
@@ -92,7 +87,6 @@ internal static class ReplicatedSettings
             Help =
                 "The default-max-size setting is the size limit of each database that is created without one. Existing "
                 + "and restored databases keep their own limit, or none. If it is 0, new databases have no limit.",
-            Requirement = DefaultMaxSize.Requirement,
             Scope = SettingScope.Cluster,
             IsHiddenByDefault = true,
 
@@ -134,7 +128,6 @@ internal static class ReplicatedSettings
         return new(duration.Key, SettingSyntax.DurationOf(duration))
         {
             Help = $"If {duration.Key} is a duration, such as 30s, {duration.WhenOn}. If it is 0, {duration.WhenOff}.",
-            Requirement = duration.Requirement,
             Default = ClusterSetting.Format(duration.Initial),
             IfUnsupported = ClusterSetting.Format(TimeSpan.Zero),
 

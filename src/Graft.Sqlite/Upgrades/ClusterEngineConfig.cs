@@ -24,17 +24,34 @@ internal sealed class ClusterEngineConfig(Engines engines)
     /// <summary>This node's extensions, with none enabled. They aren't part of an engine's fingerprint.</summary>
     internal ExtensionSet Extensions { get; init; } = ExtensionSet.None;
 
+    /// <summary>Returns whether this node's committed state replicates effects. Thread-safe.</summary>
+    internal Func<bool> ReplicatesEffects { get; init; } = static () => true;
+
     /// <summary>The engine that this node currently uses.</summary>
     internal Engine Current { get; set; } = engines.Own;
 
     /// <summary>The agreed engine; null if none has been agreed.</summary>
     internal Fingerprint? InForce => _inForce;
 
-    /// <summary>Whether this node's configured engine can take over without copying the database.</summary>
-    internal bool NeedsNoCopy => Engines.Own.OnlyHasNewerRulesThan(Current);
+    /// <summary>Why the last engine change was refused; null if none was refused under the agreed engine.</summary>
+    internal string? Refusal => _refusal;
 
-    /// <summary>Whether the agreed engine is the one that this node was started with.</summary>
-    internal bool IsOwnInForce => _inForce?.Value == Engines.Own.Fingerprint.Value;
+    /// <summary>Whether the engine that this node offers can take over without copying the database.</summary>
+    internal bool NeedsNoCopy => Offered.OnlyHasNewerRulesThan(Current);
+
+    /// <summary>Whether the agreed engine is the one that this node offers.</summary>
+    internal bool IsOwnInForce => _inForce?.Value == Offered.Fingerprint.Value;
+
+    /// <summary>Whether this node has the rule set to which a conversion leads.</summary>
+    internal bool CanConvert => Engines.Own.Rules.Number >= RuleSets.LastForStatements.Number;
+
+    /// <summary>Whether the first step of the conversion, which raises the rules, is still due.</summary>
+    internal bool NeedsNewerRules => Current.Rules.Number < RuleSets.LastForStatements.Number && CanConvert;
+
+    // The engine that this node was started with, but without the newest rules until it has applied the conversion.
+    // The switch is irreversible and precedes this node's later proposals in the log, so no statement entry can follow
+    // a change to those rules.
+    private Engine Offered => ReplicatesEffects() && !NeedsNewerRules ? Engines.Own : Engines.Own.ForStatements;
 
     /// <summary>Reads the agreed engine from a state that is not otherwise open.</summary>
     /// <returns>The engine's fingerprint; null if the setting is missing or unreadable.</returns>
@@ -197,26 +214,60 @@ internal sealed class ClusterEngineConfig(Engines engines)
     /// </summary>
     internal string? Explain(Membership members)
     {
-        if (_inForce is not { } agreed || IsOwnInForce)
+        // The conversion has its own report.
+        if (_inForce is not { } agreed || IsOwnInForce || NeedsNewerRules)
         {
             return null;
         }
 
+        Engine own = Offered;
+        NodeId[] awaited = [.. Awaited(members)];
         int all = members.Members.ToArray().Count(static member => !member.IsWitness);
-        int ready = all - Awaited(members).Count();
+        string progress = $"({all - awaited.Length} of {all} are ready)";
         if (NeedsNoCopy && _refusal is null)
         {
+            Dictionary<string, Fingerprint> offers = _offers;
+            string others = string.Concat(
+                awaited.Select(id =>
+                    offers.GetValueOrDefault(id.ToString()) is { } offer
+                        ? $"; {id} was started with {offer.Description}"
+                        : ""
+                )
+            );
             return $"uses {RuleSetLabel.Of(Current.Rules.Number)}, and will switch to "
-                + $"{RuleSetLabel.Of(Engines.Own.Rules.Number)} once all members run a release that supports them"
-                + $" ({ready} of {all} are ready)";
+                + $"{RuleSetLabel.Of(own.Rules.Number)} once all members "
+                + (
+                    others.Length == 0
+                        ? $"run a release that supports them {progress}"
+                        : $"have been started with {own.Fingerprint.Description} {progress}{others}"
+                );
         }
 
         return $"was started with {Engines.Own.Fingerprint.Description}, but still uses {agreed.Description}, "
             + (
-                _refusal
-                ?? $"until all members have been started with the same library and settings ({ready} of "
-                    + $"{all} are ready)"
+                _refusal is { } refusal
+                    ? $"because {refusal}"
+                    : $"until all members have been started with the same library and settings {progress}"
             );
+    }
+
+    /// <summary>
+    /// Returns the two commands that raise old rules to <see cref="RuleSets.LastForStatements"/>; null if the rules
+    /// aren't older. The library and the settings stay, so every member has the engine, and none needs to offer it.
+    /// </summary>
+    internal (byte[] Offer, byte[] Renewal)? EncodeRaise(NodeId self)
+    {
+        Engine current = Current;
+        if (!NeedsNewerRules)
+        {
+            return null;
+        }
+
+        Fingerprint raised = new Engine(current.Library, current.ForeignKeys, RuleSets.LastForStatements).Fingerprint;
+        return (
+            SqlCommandCodec.EncodeOffer(self, raised),
+            SqlCommandCodec.EncodeRenewal(current.Fingerprint.Value, raised)
+        );
     }
 
     /// <summary>
@@ -233,7 +284,7 @@ internal sealed class ClusterEngineConfig(Engines engines)
             return null;
         }
 
-        Fingerprint own = Engines.Own.Fingerprint;
+        Fingerprint own = Offered.Fingerprint;
         if (_offers.GetValueOrDefault(self.ToString())?.Value != (IsOwnInForce ? null : own.Value))
         {
             return SqlCommandCodec.EncodeOffer(self, own);
@@ -250,12 +301,10 @@ internal sealed class ClusterEngineConfig(Engines engines)
     internal IEnumerable<NodeId> Awaited(Membership members)
     {
         Dictionary<string, Fingerprint> offers = _offers;
+        string own = Offered.Fingerprint.Value;
         return members
             .Members.ToArray()
-            .Where(member =>
-                !member.IsWitness
-                && offers.GetValueOrDefault(member.Id.ToString())?.Value != Engines.Own.Fingerprint.Value
-            )
+            .Where(member => !member.IsWitness && offers.GetValueOrDefault(member.Id.ToString())?.Value != own)
             .Select(static member => member.Id);
     }
 

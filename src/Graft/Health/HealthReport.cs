@@ -19,6 +19,7 @@ internal sealed class HealthReport
         StateRules.Rules,
         DatabaseRules.Rules,
         VersionRules.Rules,
+        ConversionRules.Rules,
         ConfigurationRules.Rules,
         SharedSettingRules.Rules,
         ExtensionRules.Rules,
@@ -53,7 +54,8 @@ internal sealed class HealthReport
         bool isVerified = !Fails(EvidenceRules.Gap) && !Fails(EvidenceRules.GroupsUnknown);
         CanLose = isVerified ? _capacity.CountTolerance() : 0;
         _conditions.InsertRange(0, QuorumRules.Evaluate(facts, _capacity, isVerified));
-        _conditions.AddRange(VersionRules.EvaluateUpgrade(facts, Passes && CanLose > 0));
+        bool isConverted = !_conditions.Exists(static each => each.Kind == ConversionRules.Conversion);
+        _conditions.AddRange(VersionRules.EvaluateUpgrade(facts, Passes && CanLose > 0 && isConverted));
     }
 
     /// <summary>Every kind of condition.</summary>

@@ -21,6 +21,9 @@ public sealed class ArchiveSwitchTests
         ulong mistake = await server.WriteAsync("DELETE FROM o");
         await server.WriteAsync("UPDATE u SET name = 'Ann' WHERE id = 1");
         await server.Server.Database.SwitchToEffectsAsync(Token);
+
+        // The newest rules follow the switch, and the undo needs an archive that has every entry.
+        await Testing.Poll.UntilAsync(() => server.Server.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number);
         await server.WriteAsync("DELETE FROM u WHERE id = 2; INSERT INTO u(name) VALUES ('bob')");
         await server.SealAsync();
         await server.KeepBaseAsync();

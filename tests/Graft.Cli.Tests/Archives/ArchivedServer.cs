@@ -45,14 +45,14 @@ internal sealed class ArchivedServer : IAsyncDisposable
     /// <param name="library">The node's SQLite library, or null for the bundled one.</param>
     /// <param name="compareInterval">How often the node records a digest of its state, or null for never.</param>
     /// <param name="isArchiving">Whether the node itself fills the archive.</param>
-    /// <param name="replication">The mode, or null for that of the test run.</param>
+    /// <param name="replication">The mode. A database with statements is converted only on request.</param>
     /// <param name="extensions">The extensions that the node loads.</param>
     /// <param name="rules">The node's newest SQL rule set, or null for that of this release.</param>
     internal static async Task<ArchivedServer> StartAsync(
         string? library = null,
         TimeSpan? compareInterval = null,
         bool isArchiving = false,
-        ReplicationMode? replication = null,
+        ReplicationMode replication = ReplicationMode.Effects,
         SqliteExtension[]? extensions = null,
         SqlRules? rules = null
     )
@@ -66,7 +66,8 @@ internal sealed class ArchivedServer : IAsyncDisposable
             Archive = isArchiving ? Directory.CreateDirectory(Path.Combine(directory, "archive")).FullName : null,
             SqliteLibrary = library,
             SqlRules = rules ?? RuleSets.Newest,
-            Replication = replication ?? ServerReplication.Mode,
+            StatementRules = replication == ReplicationMode.Statements ? RuleSets.Seventh : null,
+            HoldsConversion = true,
             ConfigureNode = node =>
             {
                 (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20);

@@ -380,7 +380,10 @@ public sealed class RestoreAllTests : IDisposable
         GraftServer server = await StartAsync("new", options =>
         {
             options.LoadBytesMax = 1 << 20;
-            options.Replication = problem == "statements" ? ReplicationMode.Statements : ReplicationMode.Effects;
+            (options.StatementRules, options.HoldsConversion) = (
+                problem == "statements" ? RuleSets.Seventh : null,
+                true
+            );
             if (problem is "no extension" or "no extension to infer")
             {
                 options.Extensions.Clear();

@@ -19,7 +19,4 @@ internal sealed record Fault(
 
     /// <summary>Whether the fault stalls the first node, which must then be unready.</summary>
     internal bool StallsFirstNode { get; init; }
-
-    /// <summary>Whether the fault concerns the page store, which statement replication doesn't use.</summary>
-    internal bool NeedsEffects { get; init; }
 }

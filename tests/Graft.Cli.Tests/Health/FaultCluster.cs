@@ -169,7 +169,6 @@ internal sealed class FaultCluster : IAsyncDisposable
             Name = $"n{node}",
             Listen = new NodeAddress("127.0.0.1", 0),
             Found = node == 0,
-            Replication = ServerReplication.Mode,
             ConfigureNode = static options =>
                 (options.SegmentBytes, options.LogCacheBytes, options.TrailingEntries) = (5 << 20, 9 << 20, 0),
         };

@@ -66,7 +66,6 @@ internal static class Faults
         )
         {
             IsSlow = true,
-            NeedsEffects = true,
         },
         ["a follower's snapshot overwritten and its database truncated"] = new(
             static c => c.FormWithSnapshotAsync(3),
@@ -81,7 +80,6 @@ internal static class Faults
         )
         {
             IsSlow = true,
-            NeedsEffects = true,
         },
         ["data directory deleted"] = new(Three, Remove("n2"), "down failing", Restart(1), false),
         ["identity deleted"] = new(Three, Remove("n2/identity"), "down failing", Write, true),

@@ -13,12 +13,7 @@ namespace Graft.Cli.Tests;
 public sealed class HealthPredictionTests
 {
     public static TheoryData<string> Names =>
-        [
-            .. from each in Faults.All
-            where !Faults.IsSlow(each.Key) || TestTier.IsAll
-            where !each.Value.NeedsEffects || ServerReplication.Mode == ReplicationMode.Effects
-            select each.Key,
-        ];
+        [.. from each in Faults.All where !Faults.IsSlow(each.Key) || TestTier.IsAll select each.Key];
 
     [Theory]
     [Trait("Tier", "All")]

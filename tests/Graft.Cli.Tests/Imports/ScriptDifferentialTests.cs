@@ -14,7 +14,7 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
     {
         foreach (int seed in ConnectionScript.Seeds)
         {
-            var script = ConnectionScript.Generate(seed, ServerReplication.Mode);
+            var script = ConnectionScript.Generate(seed);
             await server.WriteAsync(ConnectionScript.Reset);
 
             TestTerminal shell = await server.ShellAsync(FailureCode.Sql, $"{Plain}.bail off\n{script.Text}");
@@ -46,7 +46,7 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
     {
         foreach (int seed in ConnectionScript.Seeds)
         {
-            await CompareAsync(verb, ConnectionScript.Generate(seed, ServerReplication.Mode, isUnit: true));
+            await CompareAsync(verb, ConnectionScript.Generate(seed, isUnit: true));
         }
     }
 
@@ -57,15 +57,12 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
     [InlineData("import", true)]
     public async Task A_script_keeps_a_large_temporary_table_across_commits(string verb, bool isInTransaction)
     {
-        Assert.SkipWhen(ServerReplication.Mode != ReplicationMode.Effects, "Needs temporary tables.");
-
         await CompareAsync(verb, ConnectionScript.WithLargeTemporary(isInTransaction));
     }
 
     [Fact]
     public async Task A_script_that_fails_while_rows_are_in_a_large_temporary_table_loses_none()
     {
-        Assert.SkipWhen(ServerReplication.Mode != ReplicationMode.Effects, "Needs temporary tables.");
         List<string> statements = ConnectionScript.WithLargeTemporary(isInTransaction: true).Statements;
         await server.WriteAsync(ConnectionScript.Reset);
 

@@ -287,7 +287,6 @@ public sealed class ChangesApiTests
     [Fact]
     public async Task No_change_is_sent_after_the_token_or_the_permission_is_revoked()
     {
-        Assert.SkipUnless(Testing.ServerReplication.Mode == ReplicationMode.Effects, "Row changes require effects.");
         await using var cluster = new SecuredServer();
         await cluster.InitializeAsync();
         await ExecuteAsync(cluster.First, "CREATE TABLE t(v); CREATE TABLE other(v)");

@@ -30,20 +30,12 @@ public sealed class DriverApiTests(SecuredServer cluster) : IClassFixture<Secure
         await _other.SendAsync("""{"type":"close"}""");
     }
 
-    [Theory]
-    [InlineData(ReplicationMode.Effects)]
-    [InlineData(ReplicationMode.Statements)]
+    [Fact]
     [Trait("Tier", "All")]
-    public async Task Another_node_continues_a_connection_and_knows_its_outcomes(ReplicationMode mode)
+    public async Task Another_node_continues_a_connection_and_knows_its_outcomes()
     {
-        await using SqliteServer first = await SqliteServer.StartAsync(configure: options =>
-        {
-            TestServer.BeCalm(options);
-            options.Replication = mode;
-        });
-        await using SqliteServer second = await SqliteServer.StartAsync(first, configure: options =>
-            options.Replication = mode
-        );
+        await using SqliteServer first = await SqliteServer.StartAsync(configure: TestServer.BeCalm);
+        await using SqliteServer second = await SqliteServer.StartAsync(first);
         TestDriver driver = await TestDriver.OpenAsync(second);
         await driver.RunAsync("CREATE TABLE t(a)", "PRAGMA recursive_triggers=ON");
 
@@ -58,7 +50,7 @@ public sealed class DriverApiTests(SecuredServer cluster) : IClassFixture<Secure
 
         Assert.Equal(("applied", "7"), ((string?)write["outcome"], TestDriver.RowsOf(write["result"]!)));
         Assert.Equal(("applied", null), ((string?)commit["outcome"], commit["result"]));
-        Assert.Matches(mode == ReplicationMode.Effects ? "^1$" : "^error 23: .* was lost", rowId);
+        Assert.Equal("1", rowId);
         Assert.Equal("2", await driver.RunAsync(Count));
         Assert.Equal("1", await driver.RunAsync("PRAGMA recursive_triggers"));
     }

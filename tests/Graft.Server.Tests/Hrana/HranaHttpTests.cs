@@ -304,10 +304,6 @@ public sealed class HranaHttpTests : IAsyncLifetime
     [InlineData("pipeline", "TEXT", "TEXT")]
     public async Task A_rebuild_through_a_temporary_table_never_loses_rows(string form, string column, string type)
     {
-        Assert.SkipWhen(
-            form == "transaction" && ServerReplication.Mode != ReplicationMode.Effects,
-            "A transaction continues after its copy has failed."
-        );
         await AskAsync("""{"type":"sequence","sql":"CREATE TABLE t(a); INSERT INTO t VALUES ('x'), (NULL)"}""");
         string[] rebuild =
         [
@@ -329,7 +325,6 @@ public sealed class HranaHttpTests : IAsyncLifetime
 
         JsonNode response = await PostAsync($$"""{"requests":[{{requests}},{"type":"close"}]}""");
 
-        type = ServerReplication.Mode == ReplicationMode.Effects ? type : "";
         JsonNode row = (await ExecuteAsync("SELECT count(*), (SELECT type FROM pragma_table_info('t')) FROM t"))[
             "response"
         ]!["result"]!["rows"]![0]!;
@@ -340,7 +335,6 @@ public sealed class HranaHttpTests : IAsyncLifetime
     [Fact]
     public async Task A_stream_that_closes_cannot_leave_an_unused_copy_or_trigger()
     {
-        Assert.SkipUnless(ServerReplication.Mode == ReplicationMode.Effects, "Needs temporary tables.");
         const string Copy = "CREATE TEMP TABLE parked AS SELECT a FROM t";
         const string Commit = """{"type":"execute","stmt":{"sql":"COMMIT"}},{"type":"close"}""";
         await ExecuteAsync("CREATE TABLE t AS SELECT 1 AS a");

@@ -392,7 +392,6 @@ public sealed class HranaSocketTests(SecuredServer secured) : IClassFixture<Secu
     // With the maximum limit, no holder yields on a slow machine.
     private static async Task<SqliteServer> StartLockingAsync(bool isAlone)
     {
-        Assert.SkipUnless(ServerReplication.Mode == ReplicationMode.Effects, "The write lock requires effects.");
         SqliteServer server = await SqliteServer.StartAsync(configure: options =>
         {
             options.DefaultTimeout = HangLimit.Duration;

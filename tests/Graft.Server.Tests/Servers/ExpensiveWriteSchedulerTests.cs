@@ -93,16 +93,12 @@ public sealed class ExpensiveWriteSchedulerTests
         Assert.Equal([false, false, false, true, false, false, false, false], needs);
     }
 
-    [Theory]
+    [Fact]
     [Trait("Tier", "All")]
-    [InlineData(ReplicationMode.Effects)]
-    [InlineData(ReplicationMode.Statements)]
-    public async Task A_commit_keeps_its_budget_and_waits_only_if_its_transaction_took_many_steps(ReplicationMode mode)
+    public async Task A_commit_keeps_its_budget_and_waits_only_if_its_transaction_took_many_steps()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
-        await using SqliteServer server = await SqliteServer.StartAsync(configure: options =>
-            options.Replication = mode
-        );
+        await using SqliteServer server = await SqliteServer.StartAsync();
         await server.Client.PostAsync("/db/execute", """["CREATE TABLE t(id INTEGER PRIMARY KEY, who)"]""");
         await using var client = new GraftClient(new ClientOptions { Seeds = [server.Server.Address] });
         var turns = new ExpensiveWriteScheduler(static _ => false, TimeSpan.FromMinutes(1), new VirtualTime());

@@ -18,7 +18,10 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
     public async Task A_write_resolves_to_its_own_response(ReplicationMode mode)
     {
         await using SqliteServer server = await SqliteServer.StartAsync(configure: options =>
-            options.Replication = mode
+            (options.StatementRules, options.HoldsConversion) = (
+                mode == ReplicationMode.Statements ? RuleSets.Seventh : null,
+                true
+            )
         );
         await WriteAsync(server, Table);
         (string Body, string Options, string Outcome)[] writes =
@@ -77,15 +80,17 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
             Directory.Delete(directory, recursive: true);
         }
 
-        void Configure(ServerOptions options) => options.Replication = mode;
+        void Configure(ServerOptions options) =>
+            (options.StatementRules, options.HoldsConversion) = (
+                mode == ReplicationMode.Statements ? RuleSets.Seventh : null,
+                true
+            );
     }
 
     [Fact]
     public async Task A_result_that_is_gone_is_reported_as_such()
     {
-        await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
-            options.Replication = ReplicationMode.Effects
-        );
+        await using SqliteServer server = await SqliteServer.StartAsync();
         const string Large = """["UPDATE t SET a = 1 RETURNING zeroblob(300000)","INSERT INTO t VALUES (1)"]""";
         (string created, _) = await WriteAsync(server, Table);
         ulong session = await server.Server.Node.Group().OpenSessionAsync(TimeSpan.FromHours(1));
@@ -136,9 +141,9 @@ public sealed class OutcomeApiTests(SecuredServer cluster) : IClassFixture<Secur
     [Trait("Tier", "All")]
     public async Task A_request_that_commits_resolves_to_the_results_of_its_statements()
     {
-        // Under statement replication, a commit is in the log before its slow replay begins.
+        // With an observer, the node repeats the slow statement after the commit has entered the log.
         await using SqliteServer server = await SqliteServer.StartAsync(configure: static options =>
-            options.Replication = ReplicationMode.Statements
+            options.SqlObserver = new Swarm.ReexecutionAudit()
         );
         await WriteAsync(server, Table);
         const string Slow = "WITH n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 300000) SELECT max(i) FROM n";

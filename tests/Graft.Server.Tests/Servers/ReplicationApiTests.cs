@@ -1,11 +1,12 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Graft.Sqlite;
 using Graft.Testing;
 using Graft.TestServer;
 
 namespace Graft.Server.Tests;
 
-/// <summary>Tests the replication mode of a new server, and the switch over HTTP.</summary>
+/// <summary>Tests the conversion of an old database on a server, and the switch over HTTP.</summary>
 [Trait("Tier", "All")]
 public sealed class ReplicationApiTests
 {
@@ -13,26 +14,25 @@ public sealed class ReplicationApiTests
     private const string Confirmed = """{"mode":"effects","confirm":true}""";
     private const string Fill = """["CREATE TABLE t(a)", "INSERT INTO t VALUES (1)"]""";
 
-    [Theory]
-    [InlineData(ReplicationMode.Statements, ReplicationMode.Effects)]
-    [InlineData(ReplicationMode.Effects, ReplicationMode.Statements)]
-    public async Task The_option_chooses_the_mode_of_a_new_cluster_only(ReplicationMode first, ReplicationMode later)
+    [Fact]
+    public async Task A_node_that_is_configured_with_statements_starts_only_with_data_and_converts_it()
     {
         DirectoryInfo directory = Directory.CreateTempSubdirectory("graft-server-");
         var log = new KeptLog();
         try
         {
-            await using (SqliteServer created = await StartAsync(first))
+            ArgumentException refusal = await Assert.ThrowsAsync<ArgumentException>(StartAsync);
+            await using (SqliteServer old = await SqliteServer.StartAsync(null, directory.FullName, OnStatements))
             {
-                await created.Client.PostAsync("/db/execute", Fill);
+                await old.Client.PostAsync("/db/execute", Fill);
             }
 
-            await using SqliteServer restarted = await StartAsync(later);
-            await Poll.UntilAsync(() =>
-                log.Lines.Any(static line => line.Text.Contains("only to a new cluster", StringComparison.Ordinal))
-            );
+            await using SqliteServer restarted = await StartAsync();
+            await Poll.UntilAsync(() => restarted.Server.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number);
 
-            Assert.Equal(ReplicationModeNames.Of(first), await ModeAsync(restarted));
+            Assert.Contains("a new node can't be started with statement", refusal.Message, StringComparison.Ordinal);
+            Assert.Contains(log.Lines, static line => line.Text.Contains("is ignored", StringComparison.Ordinal));
+            Assert.Equal("effects", await ModeAsync(restarted));
             Assert.Contains("[[1]]", await CountAsync(restarted), StringComparison.Ordinal);
         }
         finally
@@ -40,10 +40,41 @@ public sealed class ReplicationApiTests
             directory.Delete(recursive: true);
         }
 
-        Task<SqliteServer> StartAsync(ReplicationMode mode) =>
+        Task<SqliteServer> StartAsync() =>
             SqliteServer.StartAsync(directory: directory.FullName, configure: options =>
-                (options.Replication, options.LoggerFactory) = (mode, log)
+                (options.Replication, options.LoggerFactory) = (ReplicationMode.Statements, log)
             );
+    }
+
+    [Fact]
+    public async Task A_blocked_conversion_is_reported_and_refuses_only_what_needs_it()
+    {
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: OnStatements);
+        await server.Client.PostAsync("/db/execute", Fill);
+        (string Route, string Body)[] gated =
+        [
+            ("/db/execute?tx=begin", """["INSERT INTO t VALUES (2)"]"""),
+            ("/v2/pipeline", """{"requests":[{"type":"execute","stmt":{"sql":"INSERT INTO t VALUES (2)"}}]}"""),
+            ("/api/v1/settings", """{"write_lock":"1s"}"""),
+            ("/api/v1/webhooks", """{"name":"hook","url":"http://127.0.0.1/"}"""),
+            ("/api/v1/databases", """{"name":"shop"}"""),
+        ];
+
+        foreach ((string route, string body) in gated)
+        {
+            Assert.Contains(
+                "until the database has been converted: the automatic conversion is turned off",
+                await server.Client.PostAsync(route, body),
+                StringComparison.Ordinal
+            );
+        }
+
+        Assert.Contains("[[1]]", await CountAsync(server), StringComparison.Ordinal);
+        Assert.StartsWith("200", await server.Client.GetAsync("/db/backup"), StringComparison.Ordinal);
+        await Poll.UntilAsync(
+            () => server.Client.GetAsync("/metrics"),
+            static metrics => Regex.IsMatch(metrics, "\"conversion\".*} 3", default, HangLimit.Duration)
+        );
     }
 
     [Fact]
@@ -88,7 +119,7 @@ public sealed class ReplicationApiTests
         Assert.Equal("""200 {"mode":"statements","before":"statements"}""", stayed);
         Assert.Equal("""200 {"mode":"effects","before":"statements"}""", switched);
         Assert.Equal("""200 {"mode":"effects","before":"effects"}""", repeated);
-        Assert.StartsWith("409 a cluster that replicates effects can't return", back, StringComparison.Ordinal);
+        Assert.StartsWith("409 Graft no longer offers statement replication", back, StringComparison.Ordinal);
         Assert.Equal("effects", await ModeAsync(server));
         Assert.Contains("[[2]]", await CountAsync(server), StringComparison.Ordinal);
         Assert.Contains("graft_database_damaged", await server.Client.GetAsync("/metrics"), StringComparison.Ordinal);
@@ -143,7 +174,8 @@ public sealed class ReplicationApiTests
         Assert.Null(LogApi.Describe(entry)["void"]);
     }
 
-    private static void OnStatements(ServerOptions options) => options.Replication = ReplicationMode.Statements;
+    private static void OnStatements(ServerOptions options) =>
+        (options.StatementRules, options.HoldsConversion) = (RuleSets.Seventh, true);
 
     private static Task<string> CountAsync(SqliteServer server) =>
         server.Client.PostAsync("/db/query", """["SELECT count(*) FROM t"]""");

@@ -39,7 +39,6 @@ internal sealed class SqliteServer : IAsyncDisposable
             DataDirectory = data,
             Listen = new NodeAddress("127.0.0.1", 0),
             Found = isAlone,
-            Replication = ServerReplication.Mode,
             ConfigureNode = node =>
             {
                 (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20);

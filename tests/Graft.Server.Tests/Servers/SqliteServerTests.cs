@@ -571,13 +571,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
                 + """^"]+","bytes":\d+,"text":"CREATE TABLE shown\(a\); INSERT INTO shown VALUES\(1\)"\}\]\}$""",
             last
         );
-        Assert.Contains(
-            ServerReplication.Mode == ReplicationMode.Effects
-                ? "switch to effects replication"
-                : "set initial SQLite version",
-            from,
-            StringComparison.Ordinal
-        );
+        Assert.Contains("switch to effects replication", from, StringComparison.Ordinal);
         Assert.StartsWith(
             "400 from must be a log index",
             await Client.GetAsync("/api/v1/log?from=0"),

@@ -117,7 +117,6 @@ public sealed class PlainInsertTests
     [InlineData("CREATE TABLE c(a REFERENCES t ON DELETE CASCADE); INSERT INTO c VALUES (1); PRAGMA foreign_keys=OFF")]
     public async Task An_open_transaction_does_not_cost_an_insert_its_connections_state(string setup)
     {
-        Assert.SkipUnless(ServerReplication.Mode == ReplicationMode.Effects, "Connection state requires effects.");
         CancellationToken token = TestContext.Current.CancellationToken;
         await using SqliteServer server = await StartAsync();
         await using ISqlConnection connection = SqlConnectionTests.Open(server);

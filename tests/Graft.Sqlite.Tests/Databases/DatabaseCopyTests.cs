@@ -298,17 +298,17 @@ public sealed class DatabaseCopyTests
         });
 
     [Fact]
-    public void The_default_database_can_be_copied_under_statement_replication() =>
+    public void A_copy_of_an_old_default_database_waits_for_its_conversion() =>
         Play(static async cluster =>
         {
-            cluster.Options = static options => options with { Replication = ReplicationMode.Statements };
+            cluster.Options = static options => options with { StatementRules = RuleSets.Seventh };
             await cluster.StartAsync("a");
             SqliteDatabase source = cluster["a"].Find("default")!.Database;
             Assert.Null(await WriteAsync(source, "CREATE TABLE t AS SELECT 'row' AS a"));
 
             await cluster["a"].Copier.CopyAsync(new("copy", "default"), static () => new MemoryStream(), None);
 
-            Assert.Equal(ReplicationMode.Statements, source.Machine.Replication);
+            Assert.Equal(ReplicationMode.Effects, source.Machine.Replication);
             await AssertCompleteAsync(cluster, "a");
         });
 
@@ -323,11 +323,14 @@ public sealed class DatabaseCopyTests
         });
 
     [Fact]
-    public void A_copy_is_refused_during_an_upgrade() =>
+    public void A_copy_is_refused_until_the_conversion() =>
         Play(static async cluster =>
         {
             cluster.Options = static options => options with { Rules = RuleSets.Sixth };
             await StartAsync(cluster, "a");
+            await cluster.StopAsync("a");
+            cluster.Options = static options => options with { HoldsConversion = true };
+            await cluster.StartAsync("a");
 
             await FailsAsync(DatabaseError.Unsupported, CopyAsync(cluster, "a"));
 

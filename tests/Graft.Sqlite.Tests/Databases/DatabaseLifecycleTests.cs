@@ -33,7 +33,7 @@ public sealed class DatabaseLifecycleTests
         });
 
     [Fact]
-    public void A_database_gets_the_engine_and_time_zone_of_the_default_one_but_always_replicates_effects() =>
+    public void A_database_gets_the_engine_and_time_zone_of_the_default_one() =>
         Play(static async cluster =>
         {
             cluster.Options = static options =>
@@ -41,7 +41,6 @@ public sealed class DatabaseLifecycleTests
                 {
                     ForeignKeys = false,
                     TimeZone = SqlTimeZone.Find("Asia/Tokyo"),
-                    Replication = ReplicationMode.Statements,
                 };
             await cluster.StartAsync("a");
             await WriteAsync(cluster["a"].All[0].Database, "CREATE TABLE t(a)");
@@ -59,13 +58,20 @@ public sealed class DatabaseLifecycleTests
         });
 
     [Theory]
-    [InlineData("upgrade")]
+    [InlineData("converted")]
     [InlineData("graft run")]
     [InlineData("witness")]
     public void Creation_is_refused_where_it_is_unsupported(string reason) =>
         Play(async cluster =>
         {
-            cluster.Options = options => reason == "upgrade" ? options with { Rules = RuleSets.Fifth } : options;
+            cluster.Options = options =>
+                reason == "converted"
+                    ? options with
+                    {
+                        StatementRules = RuleSets.Fifth,
+                        HoldsConversion = true,
+                    }
+                    : options;
             await cluster.StartAsync("a");
             cluster["a"].Lifecycle.RunsApplication = reason == "graft run";
             if (reason == "witness")
@@ -122,7 +128,11 @@ public sealed class DatabaseLifecycleTests
     public void The_first_database_of_a_new_cluster_gets_an_ID_from_the_random_start(ReplicationMode mode) =>
         Play(async cluster =>
         {
-            cluster.Options = options => options with { Replication = mode };
+            cluster.Options = options =>
+                options with
+                {
+                    StatementRules = mode == ReplicationMode.Statements ? RuleSets.Seventh : null,
+                };
             await cluster.StartAsync("a");
 
             SqliteDatabase shop = await cluster.CreateAsync("shop");

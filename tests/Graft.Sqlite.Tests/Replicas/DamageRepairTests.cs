@@ -178,7 +178,8 @@ public sealed class DamageRepairTests
                         Disk = new DiskFolder(_disks[name], "sqlite"),
                         Inline = true,
                         Time = cluster.World.Time,
-                        Replication = mode,
+                        StatementRules = mode == ReplicationMode.Statements ? RuleSets.Seventh : null,
+                        HoldsConversion = true,
                     }
                 );
             foreach (string name in "abc"[..nodes].Select(static letter => $"{letter}"))

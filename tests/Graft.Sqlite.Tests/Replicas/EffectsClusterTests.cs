@@ -7,7 +7,7 @@ namespace Graft.Sqlite.Tests;
 /// <summary>Tests effects replication and the switch on full nodes, single-threaded and on virtual time.</summary>
 public sealed class EffectsClusterTests
 {
-    private const string Count = "SELECT count(*) FROM t";
+    private const string Count = ReplicaCluster.Count;
     private const string Create = "CREATE TABLE t(id INTEGER PRIMARY KEY, a DEFAULT (randomblob(100)))";
     private const string Insert = "INSERT INTO t DEFAULT VALUES";
     private const string Old = "state-0000000000000001.db";
@@ -100,12 +100,12 @@ public sealed class EffectsClusterTests
         });
 
     [Fact]
-    public void The_option_never_switches_an_existing_database() =>
+    public void The_command_for_a_new_database_never_switches_an_existing_one() =>
         Play(ReplicationMode.Statements, static async cluster =>
         {
             await cluster.World.StartAsync("a");
             await cluster.WriteAsync("a", Create);
-            cluster.Change = static (_, options) => options with { Replication = ReplicationMode.Effects };
+            cluster.Change = static (_, options) => options with { StatementRules = null };
             await cluster.World.StopAsync("a");
             await cluster.World.StartAsync("a");
             await cluster.World.StartAsync("b", "a");
@@ -141,15 +141,17 @@ public sealed class EffectsClusterTests
     [Trait("Tier", "All")]
     [InlineData("down", "is unreachable")]
     [InlineData("full", "of free disk space")]
-    [InlineData("old", "finish the upgrade first")]
     [InlineData("diverged", "differ after entry")]
     public void The_switch_is_refused_unless_every_member_is_ready(string obstacle, string message) =>
         Play(ReplicationMode.Statements, async cluster =>
         {
             cluster.Change = (name, options) =>
-                obstacle == "old" ? options with { Rules = RuleSets.Third }
-                : (obstacle, name) is ("full", "c") ? options with { FreeBytes = static () => (48 << 20) + 4096 }
-                : options;
+                (obstacle, name) is ("full", "c")
+                    ? options with
+                    {
+                        FreeBytes = static () => (48 << 20) + 4096,
+                    }
+                    : options;
             await cluster.World.StartThreeAsync();
             await cluster.WriteAsync("a", Create);
             Assert.Equal("0", await cluster.ReadAsync("c", Count));
@@ -199,19 +201,6 @@ public sealed class EffectsClusterTests
 
             Assert.Equal("0", await cluster.ReadAsync("b", Count));
             Assert.Equal(ReplicationMode.Statements, cluster["b"].Machine.Replication);
-        });
-
-    [Fact]
-    public void A_new_cluster_whose_applications_wrap_the_state_machine_replicates_statements() =>
-        Play(ReplicationMode.Effects, static async cluster =>
-        {
-            cluster.Wrapped = "a";
-            await cluster.World.StartAsync("a");
-
-            await cluster.WriteAsync("a", $"{Create}; {Insert}");
-
-            Assert.Equal("1", await cluster.ReadAsync("a", Count));
-            Assert.Equal(ReplicationMode.Statements, cluster["a"].Machine.Replication);
         });
 
     [Theory]
@@ -419,7 +408,7 @@ public sealed class EffectsClusterTests
             );
         });
 
-    private static async Task SurviveAsync(Cluster cluster, int rows)
+    private static async Task SurviveAsync(ReplicaCluster cluster, int rows)
     {
         MemoryCluster world = cluster.World;
         string leader = world.Nodes.Single(static node => node.Value.Group().IsLeader).Key;
@@ -445,75 +434,11 @@ public sealed class EffectsClusterTests
         Assert.NotEqual(EntryId.Zero, (await cluster["d"].Group.StatusAsync()).LastSnapshot);
     }
 
-    private static void Play(ReplicationMode mode, Func<Cluster, Task> story) =>
-        MemoryCluster.Play(world => story(new Cluster(world, mode)));
+    private static void Play(ReplicationMode mode, Func<ReplicaCluster, Task> story) =>
+        MemoryCluster.Play(world => story(new ReplicaCluster(world, mode)));
 
     private sealed class OnProgress(Action action) : IProgress<long>
     {
         public void Report(long value) => action();
-    }
-
-    private sealed class Cluster
-    {
-        private readonly Dictionary<string, SimulatedDisk> _disks = new(StringComparer.Ordinal);
-        private readonly Dictionary<string, SqliteStateMachine> _machines = new(StringComparer.Ordinal);
-
-        internal Cluster(MemoryCluster world, ReplicationMode mode)
-        {
-            World = world;
-            world.TrailingEntries = 5;
-            world.Around = (name, _) =>
-            {
-                // A restarted node has lost power, and replays the log from its durable state.
-                _disks.TryAdd(name, new SimulatedDisk(new SeededRandom(1)));
-                _disks[name].Crash(CrashMode.LoseAll);
-                var options = new SqliteOptions
-                {
-                    Directory = "/",
-                    Disk = _disks[name],
-                    Inline = true,
-                    Time = world.World.Time,
-                    Replication = mode,
-                };
-                SqliteStateMachine machine = _machines[name] = new SqliteStateMachine(Change(name, options));
-                return name == Wrapped ? new WrappedMachine(machine) : machine;
-            };
-        }
-
-        internal MemoryCluster World { get; }
-
-        internal Func<string, SqliteOptions, SqliteOptions> Change { get; set; } = static (_, options) => options;
-
-        /// <summary>The node whose application wraps the state machine, if any.</summary>
-        internal string? Wrapped { get; set; }
-
-        internal SqliteDatabase this[string name] => new(World.Nodes[name].Group(), _machines[name]);
-
-        internal SimulatedDisk DiskOf(string name) => _disks[name];
-
-        internal async Task WriteAsync(string name, string sql)
-        {
-            SqlWritten written = await this[name].ExecuteOnceAsync(TestDatabase.Request(sql), default, None);
-            Assert.Null(written.Answer.FirstFailure);
-        }
-
-        internal async Task<string> ReadAsync(string name, string sql) =>
-            TestDatabase.Text(
-                (await this[name].QueryAsync(new SqlQuery([new SqlStatement(sql)]), cancellation: None)).Answer
-            );
-
-        internal async Task AssertIdenticalAsync(string count)
-        {
-            HashSet<UInt128> digests = [];
-            foreach (string name in World.Nodes.Keys)
-            {
-                Assert.Equal(count, await ReadAsync(name, Count));
-                Assert.Equal(ReplicationMode.Effects, _machines[name].Replication);
-                using IStateDigest? digest = await _machines[name].BeginDigestAsync();
-                digests.Add(await digest!.ComputeAsync(None));
-            }
-
-            Assert.Single(digests);
-        }
     }
 }

@@ -123,7 +123,8 @@ internal sealed class FiniteDiskCluster
                 Disk = new DiskFolder(Disks[name], $"sqlite-{group}"),
                 Inline = true,
                 Time = World.World.Time,
-                Replication = _mode,
+                StatementRules = _mode == ReplicationMode.Statements ? RuleSets.Seventh : null,
+                HoldsConversion = true,
                 WalBytesMax = 16 * Unit,
             }
         );

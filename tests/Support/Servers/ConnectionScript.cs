@@ -40,15 +40,14 @@ internal sealed record ConnectionScript(List<string> Statements, List<string> Ou
 
     /// <summary>Generates a script.</summary>
     /// <param name="seed">The seed.</param>
-    /// <param name="mode">Statement replication lacks temporary objects and an exact total of changes.</param>
     /// <param name="isUnit">Whether the script may run as one transaction: no errors, and foreign keys stay on.</param>
-    internal static ConnectionScript Generate(int seed, ReplicationMode mode, bool isUnit = false)
+    internal static ConnectionScript Generate(int seed, bool isUnit = false)
     {
         var random = new SeededRandom((ulong)seed);
         List<string> statements = ["INSERT INTO p VALUES (1, 0), (2, 0), (3, 0), (5, 0), (7, 0)"];
         for (int step = 1; step <= Steps; step++)
         {
-            statements.AddRange(Draw(random, step, mode == ReplicationMode.Effects, isUnit));
+            statements.AddRange(Draw(random, step, isUnit));
         }
 
         statements.AddRange("COMMIT", "ROLLBACK");
@@ -126,24 +125,24 @@ internal sealed record ConnectionScript(List<string> Statements, List<string> Ou
     }
 
     // Rowids are explicit, because a transaction that is rolled back may leave a gap in the generated ones.
-    private static string[] Draw(SeededRandom random, int step, bool hasEffects, bool isUnit)
+    private static string[] Draw(SeededRandom random, int step, bool isUnit)
     {
         int id = random.Next(1, 9);
         string savepoint = random.Chance(700) ? "a" : "\"B b\"";
-        string counters = $"last_insert_rowid() || '/' || changes(){(hasEffects ? " || '/' || total_changes()" : "")}";
+        const string Counters = "last_insert_rowid() || '/' || changes() || '/' || total_changes()";
         string insert = $"INSERT INTO p VALUES ({id}, {step})";
         string child = $"INSERT INTO c SELECT {100 + step}, id FROM p WHERE id = {id}";
-        return random.Next(0, hasEffects ? 29 : 22) switch
+        return random.Next(0, 29) switch
         {
             0 or 1 => [insert],
             2 =>
             [
                 $"INSERT OR {(random.Chance(500) ? "ROLLBACK" : "IGNORE")} INTO p VALUES ({id}, 0) RETURNING 'r' || id",
             ],
-            3 => [hasEffects ? $"INSERT INTO c VALUES ({100 + step}, {id})" : child],
+            3 => [$"INSERT INTO c VALUES ({100 + step}, {id})"],
             4 => [$"UPDATE p SET n = n + changes() WHERE id > {id}"],
             5 => [$"DELETE FROM p WHERE id = {id}"],
-            6 or 7 => [$"INSERT INTO log VALUES ({100 * step}, {counters})"],
+            6 or 7 => [$"INSERT INTO log VALUES ({100 * step}, {Counters})"],
             8 => [ContentsQuery],
             9 => [$"PRAGMA {Pragmas[random.Next(0, 1)]}={(random.Chance(700) ? "ON" : "0")}"],
             10 => [$"PRAGMA {Pragmas[random.Next(0, 2)]}"],
@@ -185,7 +184,7 @@ internal sealed record ConnectionScript(List<string> Statements, List<string> Ou
             27 => [random.Chance(500) ? "DROP TABLE parked" : "DROP TRIGGER noted"],
             28 => ["CREATE TEMP TRIGGER noted AFTER INSERT ON p BEGIN REPLACE INTO log VALUES (new.id, new.n); END"],
             29 => ["CREATE TEMP VIEW IF NOT EXISTS total AS SELECT concat('v', sum(n)) FROM p", "SELECT * FROM total"],
-            _ => [$"SELECT {counters}"],
+            _ => [$"SELECT {Counters}"],
         };
     }
 }
