@@ -142,6 +142,8 @@ internal sealed class CombinedCluster(CombinedRun run, string name, string? arch
             SecretFile = run.SecretFile,
             Archive = archive,
             ArchiveKeyFile = archive is null ? null : run.KeyFile,
+            StatementRules = archive is not null && run.Has(Feature.Conversion) ? RuleSets.Third : null,
+            HoldsConversion = !run.ClusterFeatures.Contains(Feature.Conversion),
             WebhookHosts = { "127.0.0.1" },
             DefaultTimeout = TimeSpan.FromMinutes(4),
             DrainTimeout = TimeSpan.FromMilliseconds(100),

@@ -168,9 +168,7 @@ internal sealed partial class CombinedSql(CombinedRun run)
 
     /// <summary>Returns a whole session with transactions and savepoints, in which statements can fail.</summary>
     internal IEnumerable<string> ConnectionSession() =>
-        ConnectionScript
-            .Generate(run.Random.Next(1, 1 << 30))
-            .Statements.Select(AvoidScriptDraws);
+        ConnectionScript.Generate(run.Random.Next(1, 1 << 30)).Statements.Select(AvoidScriptDraws);
 
     /// <summary>Returns the simulator's statements, which can fail, with literals for their parameters.</summary>
     internal string[] Generated() =>

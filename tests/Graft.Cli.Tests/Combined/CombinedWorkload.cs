@@ -16,6 +16,11 @@ internal sealed class CombinedWorkload(CombinedRun run, CombinedCluster cluster)
     /// <summary>Runs the workload, and returns all databases, each with a checkpoint of its final state.</summary>
     internal async Task<List<AuditedDatabase>> RunAsync()
     {
+        if (run.Has(Feature.Conversion))
+        {
+            await ConvertAsync();
+        }
+
         List<AuditedDatabase> all = [new(run, cluster, DatabaseNames.Default)];
         if (run.Has(Feature.NamedDatabase))
         {
@@ -56,6 +61,37 @@ internal sealed class CombinedWorkload(CombinedRun run, CombinedCluster cluster)
         }
 
         return all;
+    }
+
+    // The archive then starts with statements, which restores and undos have to replay.
+    private async Task ConvertAsync()
+    {
+        const string Sql =
+            "CREATE TABLE heritage(id INTEGER PRIMARY KEY, a); INSERT INTO heritage VALUES (1, random())";
+        SqliteDatabase old = (await cluster.FindAsync(DatabaseNames.Default)).Database;
+        SqlWritten written = await old.ExecuteOnceAsync(
+            new SqlRequest([new SqlStatement(Sql)]),
+            HangLimit.Duration,
+            TestContext.Current.CancellationToken
+        );
+        Assert.Equal((null, ReplicationMode.Statements), (written.Answer.FirstFailure, old.Machine.Replication));
+
+        foreach (GraftServer server in cluster.Servers)
+        {
+            server.Database.Machine.Conversion.IsHeld = false;
+        }
+
+        await Poll.UntilAsync(() =>
+            cluster.Servers.All(static each => each.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number)
+        );
+
+        // A converted database starts without the write lock.
+        await cluster.RunAsync("configuration", "set", "write-lock=5s");
+        Assert.True(
+            (await cluster.QueryAsync(DatabaseNames.Default, "SELECT * FROM heritage")).Results
+                is [SqlRows { Count: 1 }]
+        );
+        run.ClusterFeatures.Add(Feature.Conversion);
     }
 
     private IEnumerable<Func<Task>> StepsOf(AuditedDatabase database)

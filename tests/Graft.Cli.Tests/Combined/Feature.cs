@@ -37,6 +37,7 @@ internal enum Feature
     EarlierUndo,
     Copies,
     ScriptOnAll,
+    Conversion,
 
     // Faults, which can strike inside a transaction.
     LeaderChange,
