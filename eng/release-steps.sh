@@ -19,11 +19,8 @@ step bugs-rollout 'Automated restarts and replacements' \
 step bugs-slow 'Slow and hanging disks' ./swarm --kill-table --layer slow --budget-seeds 50 --budget 300
 step bugs-named 'Creating and dropping databases' ./swarm --kill-table --layer named --budget-seeds 50 --budget 120
 step models 'The models of the protocol' tools/models/check
-step generated-sql 'Deterministic SQL, with one script per seed' ./swarm --layer input --effects --minutes 15
-step generated-sql-statements 'Deterministic SQL, with statement replication' \
-  ./swarm --layer input --statements --minutes 15
-step sql-statements 'SQL under simulated faults, with statement replication' \
-  ./swarm --layer sqlite --statements --minutes 15
+step generated-sql 'Deterministic SQL, with one script per seed' ./swarm --layer input --minutes 15
+step conversion 'Converting an old database under simulated faults' ./swarm --layer convert --minutes 15
 
 step combined 'Backups, archives and undo with all pairs of features' \
   env GRAFT_COMBINED_SEEDS=100 GRAFT_TEST_TIMEOUT_MINUTES=18 ./test Cli --filter-class '*.CombinedTests' \

@@ -54,7 +54,7 @@ public sealed class InputTests
         ];
         List<string> refusals = [];
 
-        Assert.Null(InputStory.Run(steps, usesEffects: true, refusals.Add, out _));
+        Assert.Null(InputStory.Run(steps, refusals.Add, out _));
         Assert.Empty(refusals);
 
         InputStep Write(ulong number, string sql) =>

@@ -35,12 +35,7 @@ public sealed class OpenTransactionTests
     public void The_write_lock_keeps_its_rules_while_leaders_change_and_crash() =>
         NodeScenario.AssertPasses(
             Eventful[0],
-            static () =>
-                new()
-                {
-                    Seconds = 2,
-                    Subject = SqliteSubject.Make(new OpenTransactions { UsesLock = true }, EffectsStart.AtCreation),
-                },
+            static () => new() { Seconds = 2, Subject = SqliteSubject.Make(new OpenTransactions { UsesLock = true }) },
             nameof(ExecutionEvent.HolderCommitted)
         );
 

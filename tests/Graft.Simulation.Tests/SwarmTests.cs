@@ -76,11 +76,9 @@ public sealed class SwarmTests
 
     [Theory]
     [InlineData("node", 15)]
-    [InlineData("sqlite", 45)]
-    [InlineData("input", 45)]
-    [InlineData("sqlite --effects", 60)]
+    [InlineData("node --effects", 60)]
+    [InlineData("sqlite", 60)]
     [InlineData("sqlite --statements", 0)]
-    [InlineData("input --statements", 0)]
     public void Most_seeds_use_the_default_mode_of_their_layer_unless_a_mode_is_forced(string layer, int withEffects)
     {
         Arguments arguments = Arguments.Parse(["--seeds", "60", "--layer", .. layer.Split(' ')], out _)!;
@@ -90,6 +88,7 @@ public sealed class SwarmTests
 
     [Theory]
     [InlineData("node --statements")]
+    [InlineData("input --statements")]
     [InlineData("sqlite --statements --effects")]
     [InlineData("sqlite --write-lock --statements")]
     public void Statement_replication_can_be_forced_only_where_nothing_contradicts_it(string layer)
@@ -105,9 +104,7 @@ public sealed class SwarmTests
         int count = Enumerable
             .Range(1, 60)
             .Select(static seed => (ulong)seed)
-            .Count(static seed =>
-                Arguments.IsEffectsSqlSeed(seed) && NodeLayer.RunsTransactions(seed, usesEffects: true)
-            );
+            .Count(static seed => NodeLayer.RunsTransactions(seed, usesEffects: true));
 
         Assert.InRange(count, 12, 60);
     }

@@ -21,6 +21,7 @@ internal sealed class Arguments
                                program  complete nodes with applications that write their own SQLite file
                                files    replicated directories on a model of the file system
                                disk     complete SQL nodes on small disks, which must keep accepting writes
+                               convert  complete SQL nodes that convert a database with statement replication
                                slow     complete nodes on slow and hanging disks, which must keep committing writes
                                rollout  complete nodes that are restarted, wiped and replaced whenever all are ready
                                named    complete SQL nodes that create and drop named databases
@@ -30,10 +31,9 @@ internal sealed class Arguments
           --seconds SIM      simulated seconds of faults per seed, before recovery (default: 30; core, node, sqlite
                              and program layers)
           --rot              corrupt stored data in some seeds (log layer)
-          --effects          use effects replication in every seed, instead of one in four (node layer) or three in
-                             four (sqlite and input layers)
-          --statements       use statement replication in every seed (sqlite and input layers)
-          --write-lock       like --effects, and run transactions with the write lock in every seed (sqlite layer)
+          --effects          use effects replication in every seed, instead of one in four (node layer)
+          --statements       never leave statement replication, as if the conversion were blocked (sqlite layer)
+          --write-lock       run transactions with the write lock in every seed (sqlite layer)
           --jobs J           number of threads, each running one seed at a time (default: the number of CPUs)
           --budget SECONDS   start no new seeds after this many seconds
           --minutes M        like --budget, in minutes; without --seeds, run seeds until the time is up
@@ -48,7 +48,8 @@ internal sealed class Arguments
           --part I/N         with --kill-table: divide the planted bugs into N parts, and check only part I
         """;
 
-    private const string LayerNames = "core, log, node, sqlite, program, files, disk, slow, rollout, named or input";
+    private const string LayerNames =
+        "core, log, node, sqlite, program, files, disk, convert, slow, rollout, named or input";
 
     // Every fourth seed uses the replication mode that the layer's users don't get by default.
     private const int OtherModeEach = 4;
@@ -72,6 +73,9 @@ internal sealed class Arguments
 
     /// <summary>Whether to simulate SQL nodes on disks of a fixed capacity.</summary>
     internal bool IsDisk { get; private set; }
+
+    /// <summary>Whether to simulate the conversion of an old database.</summary>
+    internal bool IsConvert { get; private set; }
 
     /// <summary>Whether to simulate named databases.</summary>
     internal bool IsNamed { get; private set; }
@@ -136,12 +140,8 @@ internal sealed class Arguments
     /// <summary>The numbers of the faults to inject in a node-layer seed; null for all.</summary>
     internal IReadOnlySet<int>? Faults { get; private set; }
 
-    /// <summary>Returns whether a seed of a SQL layer uses effects replication if no mode is forced.</summary>
-    internal static bool IsEffectsSqlSeed(ulong seed) => seed % OtherModeEach != 2;
-
     /// <summary>Returns whether a seed uses effects replication.</summary>
-    internal bool UsesEffects(ulong seed) =>
-        ForcesEffects || (!ForcesStatements && (IsNode ? seed % OtherModeEach == 1 : IsEffectsSqlSeed(seed)));
+    internal bool UsesEffects(ulong seed) => ForcesEffects || (IsNode ? seed % OtherModeEach == 1 : !ForcesStatements);
 
     /// <summary>Returns whether <c>--part</c> selects the planted bug at this index.</summary>
     internal bool IsInPart(int index) => index % Part.Count == Part.Number - 1;
@@ -169,6 +169,7 @@ internal sealed class Arguments
                     arguments.IsProgram = value == "program";
                     arguments.IsFiles = value == "files";
                     arguments.IsDisk = value == "disk";
+                    arguments.IsConvert = value == "convert";
                     arguments.IsSlow = value == "slow";
                     arguments.IsRollout = value == "rollout";
                     arguments.IsNamed = value == "named";
@@ -270,14 +271,14 @@ internal sealed class Arguments
             return "--write-lock requires --layer sqlite.";
         }
 
-        if (ForcesEffects && layer is not ("node" or "sqlite" or "input"))
+        if (ForcesEffects && layer is not ("node" or "sqlite"))
         {
-            return "--effects requires --layer node, sqlite or input.";
+            return "--effects requires --layer node or sqlite.";
         }
 
-        if (ForcesStatements && layer is not ("sqlite" or "input"))
+        if (ForcesStatements && layer != "sqlite")
         {
-            return "--statements requires --layer sqlite or input.";
+            return "--statements requires --layer sqlite.";
         }
 
         if (ForcesStatements && ForcesEffects)
@@ -325,6 +326,7 @@ internal sealed class Arguments
                 or "slow"
                 or "rollout"
                 or "named"
+                or "convert"
                 or "input"
             ) => $"--layer must be {LayerNames}, but was '{layer}'.",
             _ => Seeds == 0 && !IsShrinking

@@ -78,19 +78,22 @@ internal sealed class NodeLayer(
             return SqliteSubject.Make(new ChangeSubscribers());
         }
 
+        if (forcesWriteLock || RunsTransactions(seed, usesEffects))
+        {
+            return SqliteSubject.Make(new OpenTransactions { UsesLock = true });
+        }
+
         EffectsStart effects =
             !usesEffects ? EffectsStart.Never
             : seed / StartsEach % 2 == 0 ? EffectsStart.AtCreation
             : EffectsStart.UnderLoad;
         bool upgradesFromPrevious = seed >= PreviousRulesFrom && seed % 2 == 0;
-        return forcesWriteLock || RunsTransactions(seed, usesEffects)
-            ? SqliteSubject.Make(new OpenTransactions { UsesLock = usesEffects }, effects)
-            : SqliteSubject.Make(upgradesFromPrevious, effects, limitsFts4: !upgradesFromPrevious);
+        return SqliteSubject.Make(upgradesFromPrevious, effects, limitsFts4: !upgradesFromPrevious);
     }
 
-    /// <summary>Returns whether a seed runs transactions, which take the write lock if it uses effects.</summary>
+    /// <summary>Returns whether a seed runs transactions, which take the write lock.</summary>
     internal static bool RunsTransactions(ulong seed, bool usesEffects) =>
-        seed % TransactionsEach == 0 && !HasSubscribers(seed, usesEffects);
+        usesEffects && seed % TransactionsEach == 0 && !HasSubscribers(seed, usesEffects);
 
     private static bool HasSubscribers(ulong seed, bool usesEffects) => usesEffects && seed % SubscribersEach == 1;
 

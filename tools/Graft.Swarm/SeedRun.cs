@@ -27,10 +27,11 @@ internal sealed class SeedRun
             arguments.IsLog ? new LogLayer(arguments.AllowsRot)
             : arguments.IsFiles ? new FileLayer()
             : arguments.IsDisk ? new DiskLayer()
+            : arguments.IsConvert ? new ConversionLayer()
             : arguments.IsNamed ? new NamedLayer()
             : arguments.IsSlow ? new SlowDiskLayer()
             : arguments.IsRollout ? new RolloutLayer()
-            : arguments.IsInput ? new InputLayer(arguments)
+            : arguments.IsInput ? new InputLayer()
             : arguments.IsNode ? new NodeLayer("node", arguments.Seconds, static _ => null, arguments)
             : arguments.IsSqlite
                 ? new NodeLayer(

@@ -50,6 +50,12 @@ internal sealed class DiskCluster : IDisposable
     /// <inheritdoc cref="NodeSeams.ActiveGroupsMax"/>
     internal int? ActiveGroupsMax { get; init; }
 
+    /// <inheritdoc cref="SqliteOptions.StatementRules"/>
+    internal SqlRules? StatementRules { get; init; }
+
+    /// <summary><see cref="SqliteOptions.HoldsConversion"/> for the nodes that start from now on.</summary>
+    internal bool HoldsConversion { get; set; }
+
     /// <summary>How often each event has occurred.</summary>
     internal Dictionary<string, long> Counts { get; } = new(StringComparer.Ordinal);
 
@@ -195,7 +201,8 @@ internal sealed class DiskCluster : IDisposable
                 Disk = new DiskFolder(node.Disk, "sqlite"),
                 Inline = true,
                 Time = process.Time,
-                Replication = ReplicationMode.Effects,
+                StatementRules = StatementRules,
+                HoldsConversion = HoldsConversion,
                 WalBytesMax = 16 * Unit,
                 OnDiskFull = () =>
                 {
@@ -210,6 +217,11 @@ internal sealed class DiskCluster : IDisposable
         GraftNode started = await GraftNode.StartAsync(options, seams, host.CreateMachine, CancellationToken.None);
         host.Attach(started);
         node.Database = host.All[0].Database;
+        if (StatementRules is not null)
+        {
+            _ = node.Database.KeepAgreedAsync(host.All[0].Closed);
+        }
+
         Exception? failure = await started.Failed;
         Loop.Fail($"invariant violated: no node stops by itself: {node.Name} {failure?.Message}", failure?.ToString());
     }
@@ -222,9 +234,18 @@ internal sealed class DiskCluster : IDisposable
         }
     }
 
+    private static bool HasStatementsUnderNewerRules(DiskNode node) =>
+        node.Host?.Default is { Replication: ReplicationMode.Statements, InForce: { } engine }
+        && RuleSetLabel.NumberIn(engine.Description) > RuleSets.LastForStatements.Number;
+
     private void OnTurnEnded(SimulatedProcess process)
     {
         Nodes.ForEach(static node => node.EnforceCapacity());
+        if (Nodes.Find(HasStatementsUnderNewerRules) is { } node)
+        {
+            Loop.Fail($"invariant violated: statements are never replicated under newer rules: {node.Name}", "");
+        }
+
         if (process.Escaped is { } escaped)
         {
             Loop.Fail($"{process.Name} failed: {escaped.Message}", escaped.ToString());

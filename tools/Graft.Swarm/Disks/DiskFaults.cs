@@ -53,9 +53,10 @@ internal sealed class DiskFaults(DiskCluster cluster)
         cluster.Network.HealAll();
     }
 
-    private async Task FillAsync(DiskNode node)
+    /// <summary>Takes at least a part of the free space for a while, as another program would.</summary>
+    internal async Task FillAsync(DiskNode node, int tenthsMin = 5)
     {
-        node.ForeignBytes = node.Measure().FreeBytes * _random.Next(5, 10) / 10;
+        node.ForeignBytes = node.Measure().FreeBytes * _random.Next(tenthsMin, 10) / 10;
         cluster.Record("filled", $"{node.Name} by {node.ForeignBytes / DiskPlan.Unit}");
         await LastAsync();
         node.ForeignBytes = 0;

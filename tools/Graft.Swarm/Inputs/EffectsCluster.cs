@@ -8,7 +8,7 @@ namespace Graft.Swarm;
 /// the third node has crashed or installed a snapshot, it becomes the leader. A fourth database executes each
 /// logged command again, as an undo does.
 /// </summary>
-internal sealed class EffectsCluster : IInputCluster
+internal sealed class EffectsCluster : IDisposable
 {
     // Small, so that many effects have parts.
     private const int PartBytesMax = 16 << 10;
@@ -29,9 +29,11 @@ internal sealed class EffectsCluster : IInputCluster
         CatchUp(new InputStep(default, []));
     }
 
-    public InputMachine First { get; private set; }
+    /// <summary>The node that has committed every input.</summary>
+    internal InputMachine First { get; private set; }
 
-    public int Pending => _batch.Count;
+    /// <summary>The number of inputs that the other nodes have not applied yet.</summary>
+    internal int Pending => _batch.Count;
 
     public void Dispose()
     {
@@ -42,7 +44,8 @@ internal sealed class EffectsCluster : IInputCluster
         _audited.Dispose();
     }
 
-    public ReadOnlyMemory<byte> Write(ReadOnlyMemory<byte> command, ulong number)
+    /// <summary>Applies and commits a command on the first node, and returns the result.</summary>
+    internal ReadOnlyMemory<byte> Write(ReadOnlyMemory<byte> command, ulong number)
     {
         ICommandExecutor executor = _executor ??= First.OpenExecutor(PartBytesMax);
         _last = _last with { Number = _last.Number + 1 };
@@ -74,7 +77,9 @@ internal sealed class EffectsCluster : IInputCluster
         return _audit.Miss is { } miss ? throw new InputFault(miss) : execution.Result;
     }
 
-    public void CatchUp(InputStep step)
+    /// <summary>Brings the other nodes up to date, with the step's restart or snapshot, and compares them.</summary>
+    /// <exception cref="InputFault">The nodes differ.</exception>
+    internal void CatchUp(InputStep step)
     {
         ulong last = _batch[^1].Final.At.Index.Value;
         byte[] image = First.Image();

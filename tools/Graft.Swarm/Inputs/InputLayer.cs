@@ -6,8 +6,7 @@ namespace Graft.Swarm;
 /// <summary>
 /// Applies generated inputs to the databases of three nodes and compares the results with plain SQLite.
 /// </summary>
-/// <param name="arguments">The command line, which may force a replication mode.</param>
-internal sealed class InputLayer(Arguments? arguments = null) : SeedLayer
+internal sealed class InputLayer : SeedLayer
 {
     private const int InputsEach = 60;
 
@@ -29,20 +28,17 @@ internal sealed class InputLayer(Arguments? arguments = null) : SeedLayer
     internal override SeedOutcome Simulate(ulong seed, Action<string>? trace)
     {
         var draws = new InputDraws(seed);
-        bool usesEffects = arguments?.UsesEffects(seed) ?? Arguments.IsEffectsSqlSeed(seed);
-        InputStep[] steps = usesEffects ? draws.WithEffectsOnly(draws.Script(InputsEach)) : draws.Script(InputsEach);
+        InputStep[] steps = draws.WithEffectsOnly(draws.Script(InputsEach));
         var refusals = new List<string>();
         var clock = Stopwatch.StartNew();
-        (int At, string Message)? fault = InputStory.Run(steps, usesEffects, refusals.Add, out ulong digest);
+        (int At, string Message)? fault = InputStory.Run(steps, refusals.Add, out ulong digest);
         TimeSpan time = clock.Elapsed;
         string? where = null;
         int played = fault?.At + 1 ?? steps.Length;
         string? message = fault?.Message;
         if (trace is not null)
         {
-            IEnumerable<InputStep> shown = fault is null
-                ? steps
-                : Shorten(steps[..(fault.Value.At + 1)], usesEffects, ref fault);
+            IEnumerable<InputStep> shown = fault is null ? steps : Shorten(steps[..(fault.Value.At + 1)], ref fault);
             foreach (InputStep step in shown)
             {
                 trace(step.ToString());
@@ -51,28 +47,15 @@ internal sealed class InputLayer(Arguments? arguments = null) : SeedLayer
             where = fault?.Message;
         }
 
-        return new SeedOutcome(
-            seed,
-            $"{steps.Length} inputs{(usesEffects ? ", effects" : "")}",
-            digest,
-            message,
-            where,
-            () =>
-            {
-                _slowest = time > _slowest.Time ? (time, seed) : _slowest;
-                Count(played, refusals);
-            }
-        );
+        return new SeedOutcome(seed, $"{steps.Length} inputs", digest, message, where, () =>
+        {
+            _slowest = time > _slowest.Time ? (time, seed) : _slowest;
+            Count(played, refusals);
+        });
     }
 
     internal override string ReplayCommand(ulong seed) =>
-        string.Join(
-            ' ',
-            [
-                $"./swarm {PlantedBug.Property}--layer input --seeds 1 --from {seed} --trace",
-                .. arguments?.WorkloadOptions ?? [],
-            ]
-        );
+        $"./swarm {PlantedBug.Property}--layer input --seeds 1 --from {seed} --trace";
 
     internal override void PrintSums(long seeds, double seconds)
     {
@@ -98,7 +81,7 @@ internal sealed class InputLayer(Arguments? arguments = null) : SeedLayer
         };
 
     // Remove inputs that the failure doesn't depend on, longest runs first.
-    private static List<InputStep> Shorten(InputStep[] steps, bool usesEffects, ref (int At, string Message)? fault)
+    private static List<InputStep> Shorten(InputStep[] steps, ref (int At, string Message)? fault)
     {
         var least = steps.ToList();
         for (int length = Math.Max(1, least.Count / 2); length > 0; length /= 2)
@@ -106,7 +89,7 @@ internal sealed class InputLayer(Arguments? arguments = null) : SeedLayer
             for (int at = least.Count - length; at >= 0; at -= length)
             {
                 List<InputStep> tried = [.. least[..at], .. least[(at + length)..]];
-                if (tried.Count > 0 && InputStory.Run(tried, usesEffects, null, out _) is { } still)
+                if (tried.Count > 0 && InputStory.Run(tried, null, out _) is { } still)
                 {
                     (least, fault) = (tried[..(still.At + 1)], still);
                     at = Math.Min(at, least.Count);

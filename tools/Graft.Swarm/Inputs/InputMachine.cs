@@ -31,26 +31,11 @@ internal sealed class InputMachine : IDisposable
         _machine = Open();
     }
 
-    internal ReadOnlyMemory<byte> Proposal => _machine.Proposal;
-
     private IExecutingStateMachine Executing => _machine;
 
     public void Dispose() => Finished.Call(_machine.DisposeAsync());
 
     internal bool StandsAlone(ReadOnlyMemory<byte> command) => _machine.StandsAlone(command);
-
-    /// <summary>Applies commands as one batch, without committing.</summary>
-    internal ReadOnlyMemory<byte>[] Apply(IReadOnlyList<(ReadOnlyMemory<byte> Command, ulong Number)> entries)
-    {
-        var batch = new CommandBatch();
-        foreach ((ReadOnlyMemory<byte> command, ulong number) in entries)
-        {
-            batch.Add(command, new AppliedAt(new LogIndex(number), TimeOf(number), SeedOf(number)));
-        }
-
-        Finished.Call(_machine.ApplyAsync(batch));
-        return [.. Enumerable.Range(0, batch.Count).Select(batch.AnswerAt)];
-    }
 
     internal ICommandExecutor OpenExecutor(int partBytesMax) =>
         Finished.Call(Executing.OpenExecutorAsync(_machine.LastExecution, partBytesMax));
@@ -106,8 +91,7 @@ internal sealed class InputMachine : IDisposable
     }
 
     /// <summary>Returns the committed state as a SQLite file.</summary>
-    internal byte[] File() =>
-        _machine.Replication == ReplicationMode.Effects ? Image()[EffectsImageHeader.Bytes..] : Image();
+    internal byte[] File() => Image()[EffectsImageHeader.Bytes..];
 
     internal void Install(byte[] image, ulong number)
     {
@@ -156,16 +140,7 @@ internal sealed class InputMachine : IDisposable
     internal IReadOnlyList<SqlResult> Ask(string sql) => Ask(new SqlRequest([new SqlStatement(sql)])).Results;
 
     /// <summary>Returns the digest of the schema and the rows.</summary>
-    internal UInt128 Digest()
-    {
-        if (_machine.Replication == ReplicationMode.Effects)
-        {
-            return PlainDatabase.DigestOf(File());
-        }
-
-        using IStateDigest digest = Finished.Call(_machine.BeginDigestAsync())!;
-        return Finished.Call(digest.ComputeAsync(CancellationToken.None));
-    }
+    internal UInt128 Digest() => PlainDatabase.DigestOf(File());
 
     /// <summary>Returns the time at which an entry was proposed.</summary>
     internal static DateTimeOffset TimeOf(ulong number) =>

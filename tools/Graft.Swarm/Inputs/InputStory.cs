@@ -10,13 +10,13 @@ internal sealed partial class InputStory : IDisposable
     private const int BatchMax = 16;
 
     private readonly StoppedClock _clock = new();
-    private readonly IInputCluster _cluster;
+    private readonly EffectsCluster _cluster;
     private PlainDatabase _plain;
     private string _lastAnswer = "";
 
-    private InputStory(bool usesEffects)
+    private InputStory()
     {
-        _cluster = usesEffects ? new EffectsCluster(_clock) : new StatementCluster(_clock);
+        _cluster = new EffectsCluster(_clock);
         _plain = new PlainDatabase(_clock);
     }
 
@@ -27,18 +27,16 @@ internal sealed partial class InputStory : IDisposable
 
     /// <summary>Runs a script.</summary>
     /// <param name="steps">The inputs.</param>
-    /// <param name="usesEffects">Whether the nodes replicate effects instead of statements.</param>
     /// <param name="refusals">Receives each rejection; null to ignore them.</param>
     /// <param name="digest">A digest of all results.</param>
     /// <returns>The index of the failing input and the failure message; null if the script passed.</returns>
     internal static (int At, string Message)? Run(
         IReadOnlyList<InputStep> steps,
-        bool usesEffects,
         Action<string>? refusals,
         out ulong digest
     )
     {
-        using var story = new InputStory(usesEffects);
+        using var story = new InputStory();
         int at = 0;
 #pragma warning disable CA1031 // Any exception is a finding.
         try
@@ -206,7 +204,7 @@ internal sealed partial class InputStory : IDisposable
         var answers = new List<SqlAnswer>();
         byte[]? command;
         bool hasRefused = false;
-        using (var open = new OpenInput(First.File(), _clock, seed, _cluster is EffectsCluster))
+        using (var open = new OpenInput(First.File(), _clock, seed))
         {
             for (int i = 0; i < step.Calls.Count && open.IsOpen; i++)
             {

@@ -20,8 +20,7 @@ internal sealed class OpenInput : IDisposable
     /// <param name="image">The database.</param>
     /// <param name="clock">Provides the start time.</param>
     /// <param name="seed">The transaction's random seed.</param>
-    /// <param name="usesEffects">Whether the cluster uses effects replication.</param>
-    internal OpenInput(byte[] image, StoppedClock clock, ulong seed, bool usesEffects)
+    internal OpenInput(byte[] image, StoppedClock clock, ulong seed)
     {
         var disk = new MemoryDisk();
         using (IDiskFile file = disk.Open(File, DiskAccess.Create))
@@ -35,7 +34,7 @@ internal sealed class OpenInput : IDisposable
             "/",
             new DiskVfs(library, disk, clock)
         );
-        _session = new WriterSession(_factory.OpenWriter($"/{File}"), _factory, usesEffects);
+        _session = new WriterSession(_factory.OpenWriter($"/{File}"), _factory, replicatesEffects: true);
         _ids = new GeneratedIds().Open(seed);
         _run = new TransactionRun(_session);
         _run.Begin(

@@ -3,6 +3,7 @@ namespace Graft.Swarm;
 /// <summary>When a simulated SQLite cluster begins to replicate effects.</summary>
 internal enum EffectsStart
 {
+    /// <summary>Never, as if something blocked the conversion.</summary>
     Never,
 
     /// <summary>With its first entry.</summary>

@@ -11,7 +11,8 @@ namespace Graft.Swarm;
 /// Whether the cluster changes to the newest SQL rules from the previous set, instead of from the first one.
 /// </param>
 /// <param name="limitsFts4">Whether FTS4 indexes stay small (<see cref="ScriptDraws.SchemaWithSmallFts4"/>).</param>
-internal sealed class SqliteRequests(bool upgradesFromPrevious = false, bool limitsFts4 = false)
+/// <param name="startsWithStatements">Whether the newest rules are those that allow statement replication.</param>
+internal sealed class SqliteRequests(bool upgradesFromPrevious, bool limitsFts4, bool startsWithStatements)
 {
     private const int PieceBytes = 7_000;
     private const long UploadSeconds = 60;
@@ -44,13 +45,9 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false, bool lim
 
     // The engines differ in one setting and in their rules, so every state machine supports them. Switching from the
     // last to the first needs no copy.
-    private static readonly Lazy<Fingerprint[]> Engines = new(static () =>
-        [
-            FingerprintOf(foreignKeys: true, RuleSets.Newest),
-            FingerprintOf(foreignKeys: false, RuleSets.Newest),
-            FingerprintOf(foreignKeys: true, RuleSets.First),
-            FingerprintOf(foreignKeys: true, RuleSets.All[^2]),
-        ]
+    private static readonly Lazy<Fingerprint[]> Engines = new(static () => EnginesUpTo(RuleSets.Newest));
+    private static readonly Lazy<Fingerprint[]> StatementEngines = new(static () =>
+        EnginesUpTo(RuleSets.LastForStatements)
     );
 
     private readonly Queue<ReadOnlyMemory<byte>> _upload = new();
@@ -104,11 +101,15 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false, bool lim
     /// Returns the commands that switch engines: 0 is the initial engine, 1 has foreign keys off, and 2 uses the first
     /// rule set.
     /// </summary>
-    internal static ReadOnlyMemory<byte>[] ChangeEngine(int from, int to) =>
+    internal static ReadOnlyMemory<byte>[] ChangeEngine(int from, int to, bool startsWithStatements = false)
+    {
+        Fingerprint[] engines = (startsWithStatements ? StatementEngines : Engines).Value;
+        return
         [
-            SqlCommandCodec.EncodeOffer(new NodeId(1), Engines.Value[to]),
-            SqlCommandCodec.EncodeRenewal(Engines.Value[from].Value, Engines.Value[to]),
+            SqlCommandCodec.EncodeOffer(new NodeId(1), engines[to]),
+            SqlCommandCodec.EncodeRenewal(engines[from].Value, engines[to]),
         ];
+    }
 
     /// <summary>
     /// Chooses the user whose permissions apply to a request. Usually null, which means unrestricted.
@@ -132,12 +133,23 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious = false, bool lim
             : new AccountChange.Put(revision, name, rights, null);
     }
 
+    private static Fingerprint[] EnginesUpTo(SqlRules newest) =>
+        [
+            FingerprintOf(foreignKeys: true, newest),
+            FingerprintOf(foreignKeys: false, newest),
+            FingerprintOf(foreignKeys: true, RuleSets.First),
+            FingerprintOf(foreignKeys: true, RuleSets.All[newest.Number - 2]),
+        ];
+
     private static Fingerprint FingerprintOf(bool foreignKeys, SqlRules rules) =>
         new Engine(SqliteLibrary.Load(null), foreignKeys, rules).Fingerprint;
 
     // Cycle through the engines. If a change is lost, the following ones are rejected until the cycle returns to it.
     private void BeginChange(int to) =>
-        Array.ForEach(ChangeEngine(EngineAt((to + CycleLength - 1) % CycleLength), EngineAt(to)), _change.Enqueue);
+        Array.ForEach(
+            ChangeEngine(EngineAt((to + CycleLength - 1) % CycleLength), EngineAt(to), startsWithStatements),
+            _change.Enqueue
+        );
 
     private int EngineAt(int step) => step == FirstRules && upgradesFromPrevious ? PreviousRules : step;
 

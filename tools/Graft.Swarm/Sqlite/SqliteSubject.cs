@@ -33,14 +33,14 @@ internal static class SqliteSubject
         bool limitsFts4 = false
     )
     {
-        var requests = new SqliteRequests(upgradesFromPrevious, limitsFts4);
+        var requests = new SqliteRequests(upgradesFromPrevious, limitsFts4, effects != EffectsStart.AtCreation);
         return Make(effects, requests.Draw, DrawQuery, [requests.Schema]);
     }
 
     /// <summary>Creates the subject for one simulation whose clients use interactive transactions.</summary>
-    internal static Subject Make(OpenTransactions transactions, EffectsStart effects = EffectsStart.Never) =>
+    internal static Subject Make(OpenTransactions transactions) =>
         Make(
-            effects,
+            EffectsStart.AtCreation,
             transactions.Draw,
             OpenTransactions.DrawQuery,
             [OpenTransactions.Schema],
@@ -110,6 +110,13 @@ internal static class SqliteSubject
 
     private static ReadOnlyMemory<byte> Proposal() => Unopened().Proposal;
 
+    // Only the replay that serves as the reference executes statements under the newest rules. No node's log does.
+    private static ReadOnlyMemory<byte> ReferenceProposal(ReadOnlyMemory<byte> switchCommand)
+    {
+        SqlCommandCodec.ReadKind(switchCommand, out ReadOnlyMemory<byte> body);
+        return SqlCommandCodec.Encode(SqlCommandCodec.ReadSwitch(body, out _));
+    }
+
     private static SqliteStateMachine Unopened() => new(new SqliteOptions { Directory = "/", Inline = true });
 
     private static SubjectPages DescribePages(EffectsStart start)
@@ -151,7 +158,7 @@ internal static class SqliteSubject
                     : command;
             }
 
-            return start == EffectsStart.AtCreation ? Proposal() : (ReadOnlyMemory<byte>?)null;
+            return start == EffectsStart.AtCreation ? ReferenceProposal(command) : (ReadOnlyMemory<byte>?)null;
         }
     }
 
