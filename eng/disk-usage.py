@@ -110,7 +110,7 @@ class Cluster:
             command = ["run", *arguments, "--database", "app.db", "--listen", f"127.0.0.1:{self.write_port}={port}",
                        "--", sys.executable, os.path.abspath(__file__), "--application", port]
         else:
-            command = ["start", *arguments, "--election-timeout", "3s", "--replication", self.options.mode]
+            command = ["start", *arguments, "--election-timeout", "3s"]
         output = None if self.options.verbose else subprocess.DEVNULL
         process = self.processes[node] = subprocess.Popen(
             [self.options.graft, *command], cwd=self.disks[node], stdout=output, stderr=output,
@@ -140,11 +140,9 @@ class Cluster:
                  {"Content-Type": "application/octet-stream", "Content-Length": str(os.path.getsize(path))})
 
     def overwrite(self, passes):
-        # Under statement replication, a parameter of the rows' size stands for the values that a client would send.
-        rows, padding = (128, "x" * (MIB // 2)) if self.options.mode == "statements" else (512, "")
+        rows = 512
         for first in [*range(0, self.options.database * ROWS_PER_MIB, rows)] * passes:
-            self.write("UPDATE t SET v = randomblob(4000) WHERE id > ? AND id <= ? AND ? IS NOT NULL",
-                       first, first + rows, padding)
+            self.write("UPDATE t SET v = randomblob(4000) WHERE id > ? AND id <= ?", first, first + rows)
 
     def fill(self):
         size = self.options.database
@@ -185,7 +183,7 @@ class Cluster:
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("graft", type=os.path.abspath, help="the graft executable")
-    parser.add_argument("--mode", choices=["effects", "statements", "run"], default="effects")
+    parser.add_argument("--mode", choices=["effects", "run"], default="effects")
     parser.add_argument("--database", type=int, default=100, help="MiB")
     parser.add_argument("--disk", type=int, help="MiB; by default four times the database plus 200")
     parser.add_argument("--nodes", type=int, choices=[1, 3], default=1)

@@ -119,7 +119,7 @@ def measure(options, cleanup):
             subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={options.disk}m", "none", directory], check=True)
             cleanup.callback(subprocess.run, ["umount", "-l", directory])
         nodes.append(start_node(cleanup, options.graft, directory, nodes[0][0] if nodes else None,
-                                "--memory", options.memory, "--replication", options.mode))
+                                "--memory", options.memory))
     os.mkdir("client")
     peaks, memory, start = dict.fromkeys(["client", *directories], 0), 0, time.monotonic()
     cpu, idle = 0, [cpu_seconds(process) for _, process in nodes]
@@ -160,7 +160,6 @@ def main():
     parser.add_argument("--database", type=int, default=200, help="MiB")
     parser.add_argument("--nodes", type=int, default=3)
     parser.add_argument("--source", choices=["archive", "file"], default="archive")
-    parser.add_argument("--mode", choices=["effects", "statements"], default="effects")
     parser.add_argument("--memory", default="1GiB", help="each node's memory budget")
     parser.add_argument("--disk", type=int, help="give each node a tmpfs of this many MiB, which needs root")
     options = parser.parse_args()

@@ -7,7 +7,7 @@ internal sealed record ChaosOptions
 {
     internal const string Usage = """
         usage: ./chaos [--layer run|start] [--minutes M] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
-                       [--released COMMIT] [--replication effects|statements] [--only TEXT] [--disk MIB]
+                       [--released COMMIT] [--replication statements] [--only TEXT] [--disk MIB]
                ./chaos --gigabytes N [--rows N] [--seed N] [--network namespaces|loopback] [--keep DIRECTORY]
                ./chaos --judge FILE
           Starts three machines as real processes, injects faults, and checks the history that the clients observed.
@@ -21,8 +21,8 @@ internal sealed record ChaosOptions
           --keep DIRECTORY   where to keep logs, data and histories. By default, they are kept only after a failure
           --released COMMIT  with --layer start: build that commit, start its nodes, and upgrade and downgrade them one
                              at a time. The run lasts until the last node runs the current version
-          --replication MODE with --layer start: what the cluster replicates (default: as in graft start). With
-                             --released, effects starts with statements and switches after the upgrade
+          --replication statements
+                             with --released: start with statement replication, which the upgraded nodes convert
           --only TEXT        inject only faults whose names contain this text, such as 'disk lost'
           --disk MIB         with --layer start: give each node a disk of this size (at least 300) and 1 GiB of memory,
                              and add requests that strain both. Requires namespaces. --only defaults to 'killed'
@@ -66,8 +66,8 @@ internal sealed record ChaosOptions
     /// <summary>The commit of the release that the nodes run at first.</summary>
     internal string? Released { get; private init; }
 
-    /// <summary>The value of <c>graft start --replication</c>; null for that option's default.</summary>
-    internal string? Replication { get; private init; }
+    /// <summary>Whether the released nodes create a database that replicates statements.</summary>
+    internal bool StartsWithStatements { get; private init; }
 
     /// <summary>Restricts faults to those whose names contain this string.</summary>
     internal string Only { get; private init; } = "";
@@ -93,7 +93,7 @@ internal sealed record ChaosOptions
         )
         + string.Create(CultureInfo.InvariantCulture, $" --seed {Seed}")
         + (Released is null ? "" : $" --released {Released}")
-        + (Replication is null ? "" : $" --replication {Replication}")
+        + (StartsWithStatements ? " --replication statements" : "")
         + (DiskMegabytes is null ? "" : $" --disk {DiskMegabytes}")
         + (Only.Length == 0 ? "" : $" --only '{Only}'")
         + (HasNamespaces is { } has ? $" --network {(has ? "namespaces" : "loopback")}" : "");
@@ -138,7 +138,7 @@ internal sealed record ChaosOptions
                 },
                 "--judge" => options with { Judged = value },
                 "--released" when value.All(char.IsAsciiLetterOrDigit) => options with { Released = value },
-                "--replication" when value is "effects" or "statements" => options with { Replication = value },
+                "--replication" when value is "statements" => options with { StartsWithStatements = true },
                 "--only" => options with { Only = value },
                 "--keep" => options with { Keep = Path.GetFullPath(value) },
                 "--layer"
@@ -159,23 +159,20 @@ internal sealed record ChaosOptions
             throw new FormatException("--released requires --layer start.");
         }
 
-        if (options.Replication is not null && options.Layer != "start")
+        if (options.StartsWithStatements && options.Released is null)
         {
-            throw new FormatException("--replication requires --layer start.");
+            throw new FormatException("--replication requires --released.");
         }
 
         if (options.DiskMegabytes is not null)
         {
-            options = options
-                is { Layer: "start", Released: null, Replication: not "statements", HasNamespaces: not false }
+            options = options is { Layer: "start", Released: null, HasNamespaces: not false }
                 ? options with
                 {
                     HasNamespaces = true,
                     Only = options.Only.Length > 0 ? options.Only : "killed",
                 }
-                : throw new FormatException(
-                    "--disk requires --layer start, namespaces and effects replication, and excludes --released."
-                );
+                : throw new FormatException("--disk requires --layer start and namespaces, and excludes --released.");
         }
 
         if (options.Gigabytes is not null && options.Layer.Length > 0)

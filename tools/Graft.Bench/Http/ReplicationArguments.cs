@@ -7,10 +7,10 @@ namespace Graft.Bench.Http;
 internal sealed record ReplicationArguments
 {
     internal const string Usage = """
-        usage: ./bench replication [options]
+        usage: ./bench replication --rival graft=PATH [options]
 
-        Compares effects replication with statement replication. Two clusters of three server processes are measured
-        over HTTP in alternating rounds, with data on disk and fsync enabled. Defaults are in parentheses.
+        Compares the replication of this build with that of another. Two clusters of three server processes are
+        measured over HTTP in alternating rounds, with data on disk and fsync enabled. Defaults are in parentheses.
 
           --workloads W,…      inserts: one row of 100 bytes per request                    (all)
                                indexes: the same with two indexes on random keys
@@ -20,8 +20,7 @@ internal sealed record ReplicationArguments
                                with a warm-up of a third of that, limited to 1 to 5 s
           --rounds N           number of rounds, 1 to 99                                    (3)
           --warm-up S          unmeasured load before each workload, 0.1 to 600             (8)
-          --rival graft=PATH   compare with another build in its default mode instead;
-                               PATH is its Graft.Cli.dll
+          --rival graft=PATH   the other build; PATH is its Graft.Cli.dll
           --dir PATH           where to create the temporary data directory                 (system temp directory)
           --json               print JSON instead of text
           --help               show this help

@@ -22,6 +22,12 @@ internal static class ReplicationCommand
             return BenchCommand.BadArguments;
         }
 
+        if (arguments.OtherBuild is null)
+        {
+            await Console.Error.WriteLineAsync($"--rival is required.\n\n{ReplicationArguments.Usage}");
+            return BenchCommand.BadArguments;
+        }
+
         return await StoppableRun.RunAsync(async stop =>
         {
             string root = Path.Join(arguments.Directory ?? Path.GetTempPath(), $"graft-bench-{Environment.ProcessId}");
@@ -44,17 +50,16 @@ internal static class ReplicationCommand
         CancellationToken stop
     )
     {
-        string? other = arguments.OtherBuild;
         await using IHttpCluster effects = await OwnHttpCluster.StartAsync(
             Path.Join(root, "effects"),
             otherBuild: null,
-            ["--replication", "effects"],
+            [],
             stop
         );
         await using IHttpCluster baseline = await OwnHttpCluster.StartAsync(
             Path.Join(root, "baseline"),
-            other,
-            other is null ? ["--replication", "statements"] : [],
+            arguments.OtherBuild,
+            [],
             stop
         );
         var rows = new List<Row>();
@@ -79,7 +84,7 @@ internal static class ReplicationCommand
             }
         }
 
-        return new ReplicationReport(arguments.Rounds, arguments.Seconds, other is null ? "statements" : "other", rows);
+        return new ReplicationReport(arguments.Rounds, arguments.Seconds, rows);
 
         Task WarmUpAsync(IHttpCluster cluster, HttpWorkload workload)
         {

@@ -6,28 +6,22 @@ namespace Graft.Bench.Http;
 /// <summary>The results of <c>./bench replication</c>.</summary>
 /// <param name="Rounds">The number of alternating rounds per cluster. Each reported value is a median.</param>
 /// <param name="Seconds">The measurement time per round.</param>
-/// <param name="BaselineName">The name of the cluster that effects replication is compared with.</param>
 /// <param name="Rows">One row per workload and client count.</param>
-internal sealed record ReplicationReport(
-    int Rounds,
-    double Seconds,
-    string BaselineName,
-    IReadOnlyList<ReplicationReport.Row> Rows
-)
+internal sealed record ReplicationReport(int Rounds, double Seconds, IReadOnlyList<ReplicationReport.Row> Rows)
 {
     internal string ToText()
     {
         var text = new StringBuilder();
         text.AppendLine(
             CultureInfo.InvariantCulture,
-            $"replication modes over HTTP: 3 nodes, medians of {Rounds} interleaved rounds of {Seconds:0.0} s"
+            $"replication over HTTP: 3 nodes, medians of {Rounds} interleaved rounds of {Seconds:0.0} s"
         );
         text.AppendLine();
-        text.AppendLine("workload  clients  mode        requests/s    ratio   p50 ms   p99 ms  CPU of all nodes, µs");
+        text.AppendLine("workload  clients  build       requests/s    ratio   p50 ms   p99 ms  CPU of all nodes, µs");
         foreach (Row row in Rows)
         {
-            Append(row, "effects", row.Effects, row.Ratio);
-            Append(row, BaselineName, row.Baseline, null);
+            Append(row, "this", row.Effects, row.Ratio);
+            Append(row, "other", row.Baseline, null);
         }
 
         return text.ToString().TrimEnd();

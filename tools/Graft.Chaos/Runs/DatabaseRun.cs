@@ -70,8 +70,7 @@ internal sealed class DatabaseRun : LayerRun
             }
         }
 
-        // Not as a flag, which releases before 0.3.0 reject.
-        foreach (Machine machine in _released is not null && Options.Replication is not null ? Machines : [])
+        foreach (Machine machine in Options.StartsWithStatements ? Machines : [])
         {
             machine.Environment["GRAFT_REPLICATION"] = "statements";
         }
@@ -110,6 +109,12 @@ internal sealed class DatabaseRun : LayerRun
             return;
         }
 
+        // An upgraded node that has lost its disk would refuse to start with the setting.
+        foreach (Machine machine in Machines)
+        {
+            machine.Environment.Remove("GRAFT_REPLICATION");
+        }
+
         if (_login is not null && await _login.MakeTokenAsync(commands, cancellation) is { } refused)
         {
             Findings.Add($"failed to create a token {refused}");
@@ -117,7 +122,7 @@ internal sealed class DatabaseRun : LayerRun
         }
 
         // Retained row changes would take the database beyond the size that the small disks are meant for.
-        if (_released is null && _pressure is null && Options.Replication != "statements")
+        if (_released is null && _pressure is null)
         {
             if (await commands.EnableChangesAsync(cancellation) is { } off)
             {
@@ -174,9 +179,13 @@ internal sealed class DatabaseRun : LayerRun
             return false;
         }
 
-        // Current nodes reject interactive transactions while an older node is in the cluster.
         _rollout = null;
         _faults!.HasReleased = false;
+        if (Options.StartsWithStatements)
+        {
+            await SwitchAsync(cancellation);
+        }
+
         using CancellationTokenSource timeout = NewTimeout(cancellation);
         using DataDatabase database = NewData();
         const string Nothing = "UPDATE accounts SET balance = balance WHERE id = 1";
@@ -191,13 +200,8 @@ internal sealed class DatabaseRun : LayerRun
             await Task.Delay(200, cancellation);
         }
 
-        if (Options.Replication == "effects")
-        {
-            await SwitchAsync(cancellation);
-        }
-
         // After a switch, the new mode must also meet some faults.
-        return Options.Replication != "effects";
+        return !Options.StartsWithStatements;
     }
 
     protected override async Task JudgeAsync(string when, CancellationToken cancellation)
@@ -249,9 +253,11 @@ internal sealed class DatabaseRun : LayerRun
             Findings.Add($"the subscribers haven't caught up {differs}");
         }
 
-        if (Options.Replication is { } mode && await Commands.WaitForReplicationAsync(mode, cancellation) is { } wrong)
+        if (
+            Options.StartsWithStatements && await Commands.WaitForReplicationAsync("effects", cancellation) is { } wrong
+        )
         {
-            Findings.Add($"the cluster doesn't replicate {mode} {wrong}");
+            Findings.Add($"the cluster doesn't replicate effects {wrong}");
         }
     }
 
@@ -284,7 +290,8 @@ internal sealed class DatabaseRun : LayerRun
         }
     }
 
-    // A fault overlaps the switch, so the command may have to be repeated.
+    // The leader has usually converted the database by now, but may be waiting after an attempt that a fault ended.
+    // Another fault overlaps the command, which may therefore have to be repeated.
     private async Task SwitchAsync(CancellationToken cancellation)
     {
         Timeline.Begin("switched to effects", "all machines");
@@ -308,9 +315,6 @@ internal sealed class DatabaseRun : LayerRun
             "data",
             "--election-timeout",
             "3s",
-            .. Options.Replication is { } mode && _released is null
-                ? ["--replication", mode]
-                : (ReadOnlySpan<string>)[],
             .. _hasLogins ? [] : (ReadOnlySpan<string>)["--allow-anonymous"],
         ];
 
