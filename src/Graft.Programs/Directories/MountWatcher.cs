@@ -1,4 +1,6 @@
+using System.Text;
 using Graft.DatabasePages;
+using Graft.Supervisor;
 using Microsoft.Win32.SafeHandles;
 
 namespace Graft.Programs;
@@ -11,41 +13,43 @@ namespace Graft.Programs;
 /// <param name="findTreePath">Translates an absolute path below a root, and returns null for any other.</param>
 internal sealed class MountWatcher(Func<byte[], TreePath?> findTreePath) : IDisposable
 {
-    private readonly SafeFileHandle _table = File.OpenHandle(Mount.TablePath);
-    private Mount[] _known = Mount.List();
+    private readonly SafeFileHandle _table = File.OpenHandle(MountTable.OwnPath);
+    private MountTable _known = MountTable.ReadOwn();
     private HashSet<TreePath>? _points;
 
     public void Dispose() => _table.Dispose();
 
     /// <inheritdoc cref="IFileWatcher.IsMountPoint"/>
     internal bool IsMountPoint(TreePath path) =>
-        (_points ??= [.. _known.Select(mount => findTreePath(mount.Point)).OfType<TreePath>()]).Contains(path);
+        (_points ??= [.. _known.Mounts.Select(mount => findTreePath(PointOf(mount))).OfType<TreePath>()]).Contains(
+            path
+        );
 
     /// <inheritdoc cref="IFileWatcher.Drain"/>
     internal void Drain(List<FileEvent> events)
     {
         if (!_table.IsClosed && FileCalls.HasPriorityEvent((int)_table.DangerousGetHandle()))
         {
-            Mount[] current = Mount.List();
+            MountTable current = MountTable.ReadOwn();
             events.AddRange(Compare(_known, current, findTreePath));
             (_known, _points) = (current, null);
         }
     }
 
     /// <summary>Lists the differences between two mount tables. A renamed mount point isn't one.</summary>
-    internal static FileEvent[] Compare(Mount[] before, Mount[] after, Func<byte[], TreePath?> findTreePath)
+    internal static FileEvent[] Compare(MountTable before, MountTable after, Func<byte[], TreePath?> findTreePath)
     {
         return [.. Missing(before, after, FileEventKind.Unmounted), .. Missing(after, before, FileEventKind.Mounted)];
 
-        IEnumerable<FileEvent> Missing(Mount[] these, Mount[] others, FileEventKind kind) =>
+        IEnumerable<FileEvent> Missing(MountTable these, MountTable others, FileEventKind kind) =>
             these
-                .ExceptBy(
-                    others.Select(static each => each.Identity),
-                    static each => each.Identity,
-                    StringComparer.Ordinal
-                )
-                .Select(mount => findTreePath(mount.Point))
+                .Mounts.ExceptBy(others.Mounts.Select(IdentityOf), IdentityOf)
+                .Select(mount => findTreePath(PointOf(mount)))
                 .OfType<TreePath>()
                 .Select(path => new FileEvent(kind, IFileWatcher.Missing, path.Bytes.ToArray(), IsDirectory: true, 0));
     }
+
+    private static (string, ulong, string) IdentityOf(Mount mount) => (mount.Id, mount.Device, mount.Root);
+
+    private static byte[] PointOf(Mount mount) => Encoding.Latin1.GetBytes(mount.Point is "" ? "/" : mount.Point);
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Graft.Supervisor;
 
 namespace Graft.Programs;
 
@@ -44,7 +45,7 @@ internal sealed class SharedFileSystems
     {
         FileCalls.Stat(descriptor, out FileCalls.RawStatus status);
         return _fuseTypes.GetOrAdd(status.Device, static device =>
-            Array.Find(Mount.List(), mount => mount.Device == device)?.Type ?? "fuse"
+            MountTable.ReadOwn().Mounts.Find(mount => mount.Device == device)?.Type ?? "fuse"
         );
     }
 }

@@ -8,7 +8,7 @@ namespace Graft.Supervisor;
 /// <param name="roots">The replicated directories.</param>
 internal sealed unsafe class RootMounts(RunRoots roots) : IDisposable
 {
-    private readonly SafeFileHandle _changes = File.OpenHandle("/proc/self/mountinfo");
+    private readonly SafeFileHandle _changes = File.OpenHandle(MountTable.OwnPath);
     private readonly FileIdentity _namespace = ProcessFolder.ReadMountNamespace(Environment.ProcessId);
     private MountTable? _own;
 
@@ -40,7 +40,7 @@ internal sealed unsafe class RootMounts(RunRoots roots) : IDisposable
             || own.Mounts.Exists(each => each.Device == device && roots.Contains(Encoding.Latin1.GetBytes(each.Point)));
     }
 
-    private (string Device, string Path)? Locate(int thread, ReadOnlySpan<byte> path, MountTable own)
+    private (ulong Device, string Path)? Locate(int thread, ReadOnlySpan<byte> path, MountTable own)
     {
         MountTable table = ProcessFolder.ReadMountNamespace(thread) == _namespace ? own : MountTable.Read(thread);
         return table.Locate(Encoding.Latin1.GetString(path));

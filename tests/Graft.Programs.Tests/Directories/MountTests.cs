@@ -1,5 +1,6 @@
 using System.Text;
 using Graft.DatabasePages;
+using Graft.Supervisor;
 
 namespace Graft.Programs.Tests.Directories;
 
@@ -7,21 +8,10 @@ namespace Graft.Programs.Tests.Directories;
 public sealed class MountTests
 {
     [Fact]
-    public void A_line_of_the_mount_table_is_parsed()
-    {
-        var mount = Mount.Parse(@"36 35 8:300 / /srv/my\040app\134040 rw master:1 shared:2 - fuse.sshfs host:/ rw");
-
-        Assert.Equal(
-            (0x10082CUL, @"/srv/my app\040", "fuse.sshfs"),
-            (mount.Device, Encoding.UTF8.GetString(mount.Point), mount.Type)
-        );
-    }
-
-    [Fact]
     public void A_replaced_bind_mount_is_reported_and_a_renamed_one_is_not()
     {
-        Mount[] before = Parse("40 1 8:1 /a /data/uploads", "41 1 8:2 / /data/old/disk", "42 1 0:9 / /run");
-        Mount[] after = Parse("40 1 8:1 /b /data/uploads", "41 1 8:2 / /data/new/disk");
+        MountTable before = Parse("40 1 8:1 /a /data/uploads", "41 1 8:2 / /data/old/disk", "42 1 0:9 / /run");
+        MountTable after = Parse("40 1 8:1 /b /data/uploads", "41 1 8:2 / /data/new/disk");
 
         FileEvent[] events = MountWatcher.Compare(before, after, static path =>
             path.AsSpan().StartsWith("/data/"u8) ? new TreePath(path.AsMemory(1)) : null
@@ -32,8 +22,8 @@ public sealed class MountTests
             events.Select(static change => $"{change.Kind} {Encoding.UTF8.GetString(change.Name)}")
         );
 
-        static Mount[] Parse(params string[] lines) =>
-            [.. lines.Select(static line => Mount.Parse($"{line} rw - ext4 /dev/sda rw"))];
+        static MountTable Parse(params string[] lines) =>
+            MountTable.Parse(string.Concat(lines.Select(static line => $"{line} rw - ext4 /dev/sda rw\n")));
     }
 
     [Theory]
