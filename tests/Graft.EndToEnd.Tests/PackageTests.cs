@@ -70,10 +70,9 @@ public sealed class PackageTests : IDisposable
             "glibc=$(cat usr/lib/graft/bin/* | grep -aoP 'GLIBC_\\K2\\.\\d+' | sort -V | tail -n 1) && "
                 + "grep -qF \"libc6 (>= $glibc)\" control/control"
         );
-        Type("test -s usr/share/doc/graft/copyright -a -x usr/lib/graft/tidy");
+        Type("test -s usr/share/doc/graft/copyright");
         Type("test -s usr/share/doc/graft/program.service -a -s usr/share/doc/graft/THIRD-PARTY-NOTICES.txt");
-        Type("test -x control/preinst -a -x control/postinst");
-        Type("test -x control/prerm -a -x control/postrm");
+        Type("test -x control/postinst -a -x control/prerm -a -x control/postrm");
         Type("cat control/conffiles", "/etc/default/graft\n");
         Type(
             "grep -l graft usr/share/bash-completion/completions/graft usr/share/zsh/vendor-completions/_graft "
@@ -82,25 +81,13 @@ public sealed class PackageTests : IDisposable
         await _session.AssertAsync(_bound.Token);
     }
 
-    /// <summary>
-    /// The old package is built from <see cref="Settings.ReleasedCommit"/>. Both packages are installed into an
-    /// overlay file system, so the machine's own files don't change.
-    /// </summary>
     [Fact]
     [Trait("Uses", "Release")]
     [Trait("Needs", "deb")]
     [Trait("Needs", "released-deb")]
-    public async Task A_node_keeps_running_while_its_package_is_replaced()
-    {
-        Assert.SkipUnless(Environment.IsPrivilegedProcess, "Only root can install a package.");
-        _session.Environment["old"] = Prepared.PathOf($"released-deb-{Settings.ReleasedCommit}");
-        Use("deb");
-        Type("mkdir -p layer/above layer/work layer/root");
-        _session.Write(
-            "inside.sh",
+    public Task A_node_keeps_running_while_its_package_is_replaced() =>
+        InstallAsync(
             """
-            set -e
-            export DEBIAN_FRONTEND=noninteractive HOME=/root GRAFT_CONFIG=none
             node=http://127.0.0.1:8080 text='Content-Type: text/plain'
             start() {
               graft start 127.0.0.1:8080 -c 127.0.0.1:8080 --data /root/data >/root/log 2>&1 &
@@ -132,31 +119,54 @@ public sealed class PackageTests : IDisposable
             wait $!
             kill %1 && wait %1 || true
             start
-            /usr/lib/graft/tidy
             ls /usr/lib/graft
             dpkg -i /old.deb >/dev/null 2>&1
             curl -sf -o /dev/null -d '["DROP TABLE x"]' $node/db/execute
             use_the_rest
             echo "the old one again"
-
-            """
+            """,
+            "200\nbin\nthe old one again\n"
         );
-        _session.Write(
-            "install.sh",
-            """
-            mount -t overlay overlay -o lowerdir=/,upperdir=layer/above,workdir=layer/work layer/root
-            mount --rbind /dev layer/root/dev
-            mount -t proc proc layer/root/proc
-            # The old release fails to bootstrap if other tests stall the disk for ten seconds.
-            mount -t tmpfs tmpfs layer/root/root
-            cp "$1" layer/root/old.deb && cp "$2" layer/root/new.deb && cp inside.sh layer/root
-            exec chroot layer/root bash /inside.sh
 
+    [Fact]
+    [Trait("Uses", "Release")]
+    [Trait("Needs", "deb")]
+    [Trait("Needs", "released-deb")]
+    public Task A_running_node_works_with_the_supervisor_of_an_upgraded_or_rolled_back_package() =>
+        InstallAsync(
             """
+            cd /root && mkdir media
+            await() {
+              until [ -s pid ]; do
+                kill -0 $! || { cat log; exit 1; }
+                sleep 0.1
+              done
+            }
+            start() {
+              rm -f pid
+              graft run 127.0.0.1:8080 -c 127.0.0.1:8080 --data data --database app.db --files media \
+                -- sh -c 'echo $$ >pid; exec sleep 600' >log 2>&1 &
+              await
+            }
+            # The node restarts the application with the installed executable as its supervisor.
+            replace() {
+              dpkg -i /$1.deb >/dev/null 2>&1
+              application=$(cat pid) && rm pid && kill $application
+              await
+              graft exec --data data -- sh -c "echo $1 >>media/packages"
+            }
+
+            dpkg -i /old.deb >/dev/null 2>&1
+            start
+            replace new
+            kill $! && wait $! || true
+            start
+            replace old
+            graft backup --all copy -c 127.0.0.1:8080 >/dev/null 2>&1
+            cat copy/media/packages
+            """,
+            "new\nold\n"
         );
-        Type("unshare --mount --pid --fork bash install.sh \"$old\" \"$deb\"", "200\nbin\ntidy\nthe old one again\n");
-        await _session.AssertAsync(_bound.Token);
-    }
 
     [Fact]
     [Trait("Tier", "Long")]
@@ -238,6 +248,35 @@ public sealed class PackageTests : IDisposable
     {
         _bound.Dispose();
         _session.Dispose();
+    }
+
+    // The old package is built from Settings.ReleasedCommit. The script installs the packages into an overlay file
+    // system, so the machine's own files don't change.
+    private async Task InstallAsync(string script, string shown)
+    {
+        Assert.SkipUnless(Environment.IsPrivilegedProcess, "Only root can install a package.");
+        _session.Environment["old"] = Prepared.PathOf($"released-deb-{Settings.ReleasedCommit}");
+        Use("deb");
+        Type("mkdir -p layer/above layer/work layer/root");
+        _session.Write(
+            "inside.sh",
+            $"set -e\nexport DEBIAN_FRONTEND=noninteractive HOME=/root GRAFT_CONFIG=none\n{script}\n"
+        );
+        _session.Write(
+            "install.sh",
+            """
+            mount -t overlay overlay -o lowerdir=/,upperdir=layer/above,workdir=layer/work layer/root
+            mount --rbind /dev layer/root/dev
+            mount -t proc proc layer/root/proc
+            # The old release fails to bootstrap if other tests stall the disk for ten seconds.
+            mount -t tmpfs tmpfs layer/root/root
+            cp "$1" layer/root/old.deb && cp "$2" layer/root/new.deb && cp inside.sh layer/root
+            exec chroot layer/root bash /inside.sh
+
+            """
+        );
+        Type("unshare --mount --pid --fork bash install.sh \"$old\" \"$deb\"", shown);
+        await _session.AssertAsync(_bound.Token);
     }
 
     private void Use(string package) => _session.Environment[package] = Prepared.PathOf(package);

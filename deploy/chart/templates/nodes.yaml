@@ -115,11 +115,8 @@ spec:
                   - /bin/sh
                   - -c
                   - |
-                    # Release 0.4.0 has only the stricter check, which a broken node never passes.
-                    check=--can-restart
-                    case $(graft status --help) in *--can-stop*) check=--can-stop ;; esac
                     failures=0
-                    until graft status $check "$HOSTNAME" --wait 5s; do
+                    until graft status --can-stop "$HOSTNAME" --wait 5s; do
                       if [ $? = 8 ] && graft status; then failures=0; else failures=$((failures + 1)); fi
                       # One failure may be only an election.
                       [ $failures -lt 3 ] || exit 0
