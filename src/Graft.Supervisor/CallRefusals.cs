@@ -5,8 +5,7 @@ namespace Graft.Supervisor;
 /// <summary>Fails the calls that Graft can't support, and explains each failure to the operator.</summary>
 /// <param name="listener">The source of the calls.</param>
 /// <param name="node">Receives the explanations.</param>
-/// <param name="protocol">The version of the protocol with the node.</param>
-internal sealed class CallRefusals(CallListener listener, NodeSocket node, int protocol)
+internal sealed class CallRefusals(CallListener listener, NodeSocket node)
 {
     private const int LimitationsMax = 20;
 
@@ -18,16 +17,7 @@ internal sealed class CallRefusals(CallListener listener, NodeSocket node, int p
     /// <summary>Reports a limitation once, in the log and in <c>graft doctor</c>.</summary>
     internal void Report(string limitation)
     {
-        if (_limitations.Count >= LimitationsMax || !_limitations.Add(limitation))
-        {
-            return;
-        }
-
-        if (protocol == 1)
-        {
-            node.Log(LogLevel.Warning, limitation);
-        }
-        else
+        if (_limitations.Count < LimitationsMax && _limitations.Add(limitation))
         {
             node.SendFound(Finding.Limitation, limitation);
         }

@@ -8,29 +8,22 @@ namespace Graft.Supervisor;
 /// </summary>
 /// <param name="roots">The replicated directories.</param>
 /// <param name="node">The connection to the node.</param>
-/// <param name="tracker">Null for a node of release 0.3.0, which needs hints of opens and truncations.</param>
+/// <param name="tracker">Null without replicated directories.</param>
 internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracker? tracker)
 {
     private readonly UnreplicatedWrites _unreplicated = new(roots, node.SendFound);
     private readonly CallerStatus _caller = new();
-    private readonly CallerPath _described = new();
     private readonly byte[] _treePath = new byte[2 * CallerPath.LengthMax];
 
     /// <summary>Records an open that writes to or creates a regular file.</summary>
-    internal void OnOpen(int thread, CallerPath path, in OpenArguments open)
+    internal void OnOpen(CallerPath path, in OpenArguments open)
     {
-        bool onlyAppends = (open.Flags & (Linux.Append | Linux.Truncate)) == Linux.Append;
-        SendHint(onlyAppends ? HintKind.OpenedToAppend : HintKind.Opened, thread, path);
-
         // The application has inherited /dev/stdout, or has opened such a file before.
         if (!path.IsDescriptor)
         {
             _unreplicated.Add(path.Real, path.Status.Kind == FileKind.Regular, open.IsLikeSqlite);
         }
     }
-
-    /// <summary>Records an open of a file that may become a database, but may also stay an ordinary file.</summary>
-    internal void OnCandidateOpen(int thread, CallerPath path) => SendHint(HintKind.Opened, thread, path);
 
     /// <summary>Records that a call truncates a file, or gives a file this name.</summary>
     internal void OnWrite(CallerPath path) => _unreplicated.Add(path.Real, exists: false, isLikeSqlite: false);
@@ -42,7 +35,7 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
         {
             // A name that isn't replicated can be renamed later, so the node still needs the inode number.
             int length = roots.TryGetTreePath(path.Real, _treePath, out int found) ? found : 0;
-            node.SendHint(HintKind.Linked, NumberOf(file), _treePath.AsSpan(0, length), isCounted: true);
+            node.SendHint(HintKind.Linked, NumberOf(file), _treePath.AsSpan(0, length));
         }
     }
 
@@ -59,8 +52,6 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
             tracker?.BeginRename(new RunningRename(real.ToArray(), [], path.Status.Identity, static () => { }));
         }
     }
-
-    internal void OnTruncate(int thread, CallerPath path) => SendHint(HintKind.Truncating, thread, path);
 
     /// <summary>Records a rename, unless its target will make it fail.</summary>
     /// <remarks>The node replays renames to attribute deletions, so it must learn of a failure.</remarks>
@@ -95,8 +86,7 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
             isExchange ? HintKind.Exchanging
             : kind == FileKind.Directory ? HintKind.RenamingTo
             : HintKind.RenamingFileTo;
-        bool isNeeded = tracker is not null || kind == FileKind.Directory || to.Status.Kind == FileKind.Directory;
-        if (isNeeded && TrySendName(hint, thread, target))
+        if (TrySendName(hint, thread, target))
         {
             FileIdentity? replaced = to.Status.Kind == FileKind.Other ? null : to.Status.Identity;
             tracker?.BeginRename(
@@ -112,13 +102,6 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
             BeginMovingOut(thread, real, from.Status);
         }
     }
-
-    internal void OnFlush(int thread, int descriptor, in FileStatus file) =>
-        SendHint(HintKind.Synced, thread, descriptor, file);
-
-    /// <summary>Records an <c>ftruncate</c>, after which even <c>O_APPEND</c> writes replace old contents.</summary>
-    internal void OnTruncate(int thread, int descriptor, in FileStatus file) =>
-        SendHint(HintKind.Truncating, thread, descriptor, file);
 
     private static int NumberOf(in FileStatus file) => (int)(file.Identity.Number & int.MaxValue);
 
@@ -181,25 +164,7 @@ internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracke
             return false;
         }
 
-        node.SendHint(hint, number ?? _caller.Process, _treePath.AsSpan(0, length), isCounted: false);
+        node.SendHint(hint, number ?? _caller.Process, _treePath.AsSpan(0, length));
         return true;
-    }
-
-    private void SendHint(HintKind hint, int thread, int descriptor, in FileStatus file)
-    {
-        if (roots.HasDirectories && _described.TryResolveDescriptor(thread, descriptor, file))
-        {
-            SendHint(hint, thread, _described);
-        }
-    }
-
-    private void SendHint(HintKind hint, int thread, CallerPath path)
-    {
-        bool isNeeded = tracker is null || hint == HintKind.Synced;
-        if (isNeeded && roots.TryGetTreePath(path.Real, _treePath, out int length) && _caller.TryRead(thread))
-        {
-            bool reopens = hint is HintKind.Opened or HintKind.OpenedToAppend && path.Status.Kind == FileKind.Regular;
-            node.SendHint(hint, _caller.Process, _treePath.AsSpan(0, length), isCounted: reopens);
-        }
     }
 }

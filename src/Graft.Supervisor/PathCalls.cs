@@ -77,7 +77,7 @@ internal sealed class PathCalls(
 
         if (exists ? writes : creates)
         {
-            files.OnOpen(call.Process, _path, open);
+            files.OnOpen(_path, open);
             if (tracker?.TryOpen(call, _path, open) == true)
             {
                 return;
@@ -96,7 +96,6 @@ internal sealed class PathCalls(
         }
         else if (TryRelease(call, _path))
         {
-            files.OnTruncate(call.Process, _path);
             files.OnWrite(_path);
             tracker?.OnTruncate(_path, call.Argument1);
             listener.Continue(call.Id);
@@ -277,11 +276,6 @@ internal sealed class PathCalls(
         }
 
         bool isCandidate = role == FileRole.Main && !databases.IsPromoted(database);
-        if (isCandidate)
-        {
-            files.OnCandidateOpen(call.Process, _path);
-        }
-
         databases.Handle(
             database,
             new HeldCall(call.Id, call.Process, FileOperation.Open, role, Flags: open.Flags, Mode: open.Mode)

@@ -17,7 +17,6 @@ internal sealed class ProgramCalls
     private readonly HeldCalls _held;
     private readonly IGuardedDatabases _databases;
     private readonly CallRefusals _refusals;
-    private readonly OrdinaryFiles _files;
     private readonly PathCalls _paths;
     private readonly ProcessCalls _processes;
     private readonly WriteTracker? _tracker;
@@ -41,8 +40,8 @@ internal sealed class ProgramCalls
         _tracker = tracker;
         _databases = databases;
         _refusals = refusals;
-        _files = new OrdinaryFiles(roots, node, tracker);
-        _paths = new PathCalls(listener, held, databases, roots, _files, refusals, tracker);
+        var files = new OrdinaryFiles(roots, node, tracker);
+        _paths = new PathCalls(listener, held, databases, roots, files, refusals, tracker);
         _processes = new ProcessCalls(listener, processes, refusals);
     }
 
@@ -252,9 +251,8 @@ internal sealed class ProgramCalls
 
     private void Flush(in Notification call, int descriptor)
     {
-        bool isVisible = TryExamine(call, descriptor, out FileStatus file);
         if (
-            isVisible
+            TryExamine(call, descriptor, out FileStatus file)
             && _databases.TryFind(file.Identity, out int database, out FileRole role)
             && _databases.IsPromoted(database)
         )
@@ -266,11 +264,6 @@ internal sealed class ProgramCalls
 
             _databases.Handle(database, new HeldCall(call.Id, call.Process, FileOperation.Flush, role));
             return;
-        }
-
-        if (isVisible && _tracker is null)
-        {
-            _files.OnFlush(call.Process, descriptor, file);
         }
 
         Sync(call);
@@ -293,14 +286,10 @@ internal sealed class ProgramCalls
     {
         int database = 0;
         FileRole role = default;
-        bool isVisible = ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file);
         bool isPromoted =
-            isVisible && _databases.TryFind(file.Identity, out database, out role) && _databases.IsPromoted(database);
-        if (isVisible && !isPromoted)
-        {
-            _files.OnTruncate(call.Process, descriptor, file);
-        }
-
+            ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file)
+            && _databases.TryFind(file.Identity, out database, out role)
+            && _databases.IsPromoted(database);
         long length = unchecked((long)call.Argument1);
         if (length < 0)
         {

@@ -69,7 +69,7 @@ internal static class SupervisorCommand
         {
             return Supervise(options, timeouts, node);
         }
-        catch (IOException failure) when (options.Protocol > 1)
+        catch (IOException failure)
         {
             ProcessTree.End();
             node.SendFailed(failure.Message);

@@ -45,7 +45,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _wake = (int)Linux.Call(SystemCall.Event, 0, Linux.CloseOnExecute);
         _processes = new RunProcesses(Wake, options.TracksWrites, ProcessCalls.ExpectsTracer);
         _listener = new CallListener(_processes.WaitForListener());
-        _refusals = new CallRefusals(_listener, node, options.Protocol);
+        _refusals = new CallRefusals(_listener, node);
         var held = new HeldCalls(
             _listener,
             _processes.Stops,
@@ -61,9 +61,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             new GuardOptions(
                 options.Databases,
                 options.Replicated,
-                options.Protocol,
                 options.Rules,
-                options.IsWhole,
                 options.KeepsWal,
                 options.TimersStarted
             ),
@@ -110,7 +108,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         // The application's intercepted calls wait for this thread. The application's processes are started by another
         // thread and do not inherit this setting.
         TimeSlice.Shorten();
-        _node.SendHello(_options.Protocol, _options.Run, _databases.ListForHello());
+        _node.SendHello(_options.Run);
         while ((!HaveAllExited() || IsSettling()) && (_hasBegun || !_isOver))
         {
             Wait();
@@ -127,7 +125,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
 
         // A run that is stopped before its application starts has not failed.
         int exitCode = _hasBegun ? _processes.Program.ExitCode : 128 + Linux.Terminate;
-        if (_options.Protocol > 1 && _processes.Program.Failure is { } failure)
+        if (_processes.Program.Failure is { } failure)
         {
             _node.SendFailed(failure);
         }
@@ -246,13 +244,13 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                     _isOver |= !_hasBegun;
                     EndIdle(0);
                     break;
-                case NodeMessage.Execute when _node.TryTakeConnection(out Socket? connection):
-                    _commands.Execute(connection);
-                    break;
                 case NodeMessage.Execute:
-                    RefuseOldNode((int)message.Number);
-                    break;
-                case NodeMessage.SignalExecuted:
+                    // The kernel closes the connection instead of passing it if this process has no free descriptor.
+                    if (_node.TryTakeConnection(out Socket? connection))
+                    {
+                        _commands.Execute(connection);
+                    }
+
                     break;
                 default:
                     throw new IOException($"Protocol error: the node sent a message of unknown kind {message.Kind}.");
@@ -260,17 +258,6 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         }
 
         _isOver |= _node.IsClosed;
-    }
-
-    // The node was started before Graft was upgraded on this machine, and passes a number instead of a connection.
-    private void RefuseOldNode(int client)
-    {
-        _node.TrySendExecuted(client, StartedProcess.NotStarted);
-        _node.Log(
-            LogLevel.Warning,
-            "graft exec is unavailable because Graft was upgraded while this node was running. "
-                + "Restart graft run to use graft exec."
-        );
     }
 
     private void PollTracker()
@@ -332,11 +319,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
     {
         _hasBegun = true;
         _allocated = GC.GetAllocatedBytesForCurrentThread();
-        if (_options.Protocol > 1)
-        {
-            _node.SendStarted();
-        }
-
+        _node.SendStarted();
         if (_options.IsIdle)
         {
             _processes.BeginIdle();

@@ -8,24 +8,20 @@ namespace Graft.Supervisor;
 /// <param name="Home">
 /// The node's data directory. Remaining processes of the last run with this directory are killed first.
 /// </param>
-/// <param name="IsWhole">
-/// Whether to send all pages of the databases first, because the node does not have them yet.
-/// </param>
 /// <param name="Databases">The paths of the named databases.</param>
 /// <param name="Command">The application's executable and arguments. Ignored if <see cref="IsIdle"/> is set.</param>
 internal sealed record SupervisorOptions(
     string Node,
     ulong Run,
     string Home,
-    bool IsWhole,
     IReadOnlyList<string> Databases,
     string[] Command
 )
 {
     internal const string Usage =
-        "--node SOCKET --run NUMBER --home DIRECTORY [--protocol 2] [--rules NUMBER] [--whole] [--database FILE]... "
-        + "[--files NAME=DIRECTORY]... [--exclude PATTERN]... [--replicated FILE]... [--keep-wal] "
-        + "[--track-writes] [--stop-signal NUMBER] (--idle | -- PROGRAM [ARGUMENTS])";
+        "--node SOCKET --run NUMBER --home DIRECTORY --protocol 2 --rules NUMBER [--database FILE]... "
+        + "[--track-writes (--files NAME=DIRECTORY)...] [--exclude PATTERN]... [--replicated FILE]... [--keep-wal] "
+        + "[--stop-signal NUMBER] (--idle | -- PROGRAM [ARGUMENTS])";
 
     private static readonly string[] WithValue =
     [
@@ -41,13 +37,7 @@ internal sealed record SupervisorOptions(
         "--stop-signal",
     ];
 
-    /// <summary>
-    /// The version of the protocol with the node. A node of release 0.2.0 that is still running after a package upgrade
-    /// specifies none, and gets version 1.
-    /// </summary>
-    internal int Protocol { get; private init; }
-
-    /// <summary>The version of the page group's rules.</summary>
+    /// <summary>The version of the page group's rules. A node of release 0.6.0 may still run under version 1.</summary>
     internal int Rules { get; private init; }
 
     /// <summary>Whether the run has no application, and only serves <c>graft exec</c>.</summary>
@@ -62,8 +52,8 @@ internal sealed record SupervisorOptions(
     /// <summary>Whether a database's WAL stays open between the application's connections.</summary>
     internal bool KeepsWal { get; private init; }
 
-    /// <summary>Whether to track and pace the writes to ordinary files. A node of release 0.3.0 never asks.</summary>
-    internal bool TracksWrites { get; private init; }
+    /// <summary>Whether to track and pace the writes to ordinary files.</summary>
+    internal bool TracksWrites => Roots.Count > 0;
 
     /// <summary>The signal that asks the application to exit.</summary>
     internal int StopSignal { get; private init; }
@@ -78,12 +68,13 @@ internal sealed record SupervisorOptions(
 
     internal static SupervisorOptions Parse(string[] arguments)
     {
+        CheckNodeVersion([.. arguments.TakeWhile(static each => each != "--")]);
         var named = new List<(string Name, string Value)>();
         int index = 0;
         for (; index < arguments.Length && arguments[index] != "--"; index++)
         {
             string name = arguments[index];
-            bool hasValue = name is not ("--whole" or "--idle" or "--keep-wal" or "--track-writes");
+            bool hasValue = name is not ("--idle" or "--keep-wal" or "--track-writes");
             if (hasValue && (!WithValue.Contains(name, StringComparer.Ordinal) || ++index == arguments.Length))
             {
                 throw new FormatException($"Argument '{name}' is unknown or has no value.");
@@ -110,13 +101,11 @@ internal sealed record SupervisorOptions(
             && values["--node"].LastOrDefault() is { } node
             && values["--home"].LastOrDefault() is { } home
             && ulong.TryParse(values["--run"].LastOrDefault(), CultureInfo.InvariantCulture, out ulong run)
-            ? new SupervisorOptions(node, run, home, values.Contains("--whole"), databases, command)
+            ? new SupervisorOptions(node, run, home, databases, command)
             {
-                Protocol = ParseVersion(values, "--protocol"),
-                Rules = ParseVersion(values, "--rules"),
+                Rules = ParseRules(values["--rules"].LastOrDefault()),
                 IsIdle = values.Contains("--idle"),
                 KeepsWal = values.Contains("--keep-wal"),
-                TracksWrites = values.Contains("--track-writes"),
                 StopSignal = values["--stop-signal"].LastOrDefault() is { } signal
                     ? ParseSignal(signal)
                     : Linux.Terminate,
@@ -129,12 +118,29 @@ internal sealed record SupervisorOptions(
             );
     }
 
-    private static int ParseVersion(ILookup<string, string> values, string name) =>
-        values[name].LastOrDefault() switch
+    // A node that keeps running through a package upgrade starts the new supervisor. An old one would miss changes.
+    private static void CheckNodeVersion(string[] options)
+    {
+        string? protocol = options.SkipWhile(static each => each != "--protocol").ElementAtOrDefault(1);
+        bool needsOpenHints =
+            options.Contains("--files", StringComparer.Ordinal)
+            && !options.Contains("--track-writes", StringComparer.Ordinal);
+        if (protocol != $"{MessageHeader.Protocol}" || needsOpenHints)
         {
-            null or "1" => 1,
+            throw new FormatException(
+                "The application can't start, because the installed graft executable doesn't support the release of "
+                    + "the running node. Restart graft run. To upgrade from a release before 0.6.0, restart all nodes "
+                    + "together."
+            );
+        }
+    }
+
+    private static int ParseRules(string? text) =>
+        text switch
+        {
+            "1" => 1,
             "2" => 2,
-            var other => throw new FormatException($"{name} must be 1 or 2, but was '{other}'."),
+            _ => throw new FormatException($"--rules must be 1 or 2, but was '{text}'."),
         };
 
     private static int ParseSignal(string text) =>

@@ -3,11 +3,6 @@ namespace Graft.DatabasePages;
 /// <summary>An operation that is about to happen to a file. The values are part of the supervisor's protocol.</summary>
 internal enum FileHint : byte
 {
-    /// <summary>The process opens the file for writing, without <c>O_APPEND</c>.</summary>
-    Opened = 1,
-
-    OpenedToAppend = 2,
-
     /// <summary>The process calls <c>fsync</c> or <c>fdatasync</c>.</summary>
     Synced = 3,
 
@@ -23,9 +18,6 @@ internal enum FileHint : byte
     /// <summary>The database is an ordinary file from now on.</summary>
     Released = 6,
 
-    /// <summary>The process calls <c>truncate</c> or <c>ftruncate</c>.</summary>
-    Truncating = 7,
-
     /// <summary>
     /// The path is the source or the target of a new hard link. Instead of a process ID, the hint has the lower 31 bits
     /// of the inode number. The path is empty if it isn't replicated.
@@ -38,7 +30,7 @@ internal enum FileHint : byte
     /// <summary>The entries of the two preceding <see cref="Removing"/> hints exchange their paths.</summary>
     Exchanging = 10,
 
-    /// <summary>Follows the <see cref="Removing"/> of a directory, which older nodes still need.</summary>
+    /// <summary>Follows the <see cref="Removing"/> of a directory.</summary>
     RemovingDirectory = 11,
 
     /// <summary>The last announced rename or exchange from this path has failed.</summary>

@@ -240,11 +240,9 @@ internal sealed partial class DatabaseGuard
             Set(Conditions.NothingToSend, false);
             _calls.Continue(call);
         }
-        else if (!header.IsComplete || !CanSend(header.PageSize))
+        else if (!header.IsComplete)
         {
-            _reports.WarnOfCommit(
-                header.IsComplete ? "changing the page size requires a restart of the upgraded node." : NoHeader
-            );
+            _reports.WarnOfCommit(NoHeader);
             FinishJournalCommit(call, isAccepted: false);
         }
         else if (Has(Conditions.NoMajority))

@@ -276,7 +276,7 @@ internal sealed partial class DatabaseGuard
     /// <returns>True if the pass over the database is complete.</returns>
     internal bool Audit()
     {
-        if (_settings.IsOldNode || HasFailed || _audited >= _ledger.Pages)
+        if (HasFailed || _audited >= _ledger.Pages)
         {
             _audited = 0;
             return true;
@@ -419,7 +419,7 @@ internal sealed partial class DatabaseGuard
         _checkpointer.Forget();
         _wal.ForgetIndex();
         Set(Conditions.Suspect | Conditions.NothingToSend, false);
-        if (_settings.IsOldNode || !IsReplicated)
+        if (!IsReplicated)
         {
             _ledger.MarkStale(1, uint.MaxValue);
             return;
@@ -454,7 +454,7 @@ internal sealed partial class DatabaseGuard
     {
         var header = DatabaseHeader.Read(_files);
         bool isValid = _ledger.Base.Frames > 0 ? header.PageSize == _wal.PageSize : header.IsComplete;
-        Set(Conditions.NothingToSend, !isValid || _journal.IsHot() || !CanSend(header.PageSize));
+        Set(Conditions.NothingToSend, !isValid || _journal.IsHot());
         if (!Has(Conditions.NothingToSend))
         {
             _pages.SelectCommitted(
@@ -465,8 +465,6 @@ internal sealed partial class DatabaseGuard
 
         return !Has(Conditions.NothingToSend);
     }
-
-    private bool CanSend(int pageSize) => !_settings.IsOldNode || !IsReplicated || pageSize == _ledger.PageSize;
 
     private void Begin(
         Purpose purpose,
@@ -488,7 +486,7 @@ internal sealed partial class DatabaseGuard
             !IsIdle
             && !_exchange.IsSent
             && !HasFailed
-            && (_pages.IsLast || _settings.IsOldNode || !_node.IsWindowFull)
+            && (_pages.IsLast || !_node.IsWindowFull)
             && _node.TryReserve(_pages.Length, out Span<byte> body)
         )
         {
@@ -500,8 +498,7 @@ internal sealed partial class DatabaseGuard
             }
 
             int flags =
-                (_pages.IsLast ? MessageHeader.Yes : 0)
-                | (_pages.MayBeUnchanged && !_settings.IsOldNode ? PagesMessage.MayBeUnchanged : 0);
+                (_pages.IsLast ? MessageHeader.Yes : 0) | (_pages.MayBeUnchanged ? PagesMessage.MayBeUnchanged : 0);
             _node.Send(Header(isAudit ? SupervisorMessage.Audit : SupervisorMessage.Pages, body.Length, flags));
             _exchange = _exchange with { HasParts = true, IsSent = _pages.IsLast };
             if (!_pages.IsLast)

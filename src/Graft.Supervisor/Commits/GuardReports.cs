@@ -31,7 +31,7 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
     /// <param name="isEmpty">Whether the file has no contents that the node must replicate first.</param>
     internal void Announce(int pageSize, FileOwnership ownership, bool isEmpty = false)
     {
-        if (!settings.IsOldNode && _announced != (pageSize, ownership))
+        if (_announced != (pageSize, ownership))
         {
             _announced = (pageSize, ownership);
             byte[] body = new DatabaseMessage(pageSize, ownership, settings.Name).Encode();
@@ -67,19 +67,14 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
     internal void WarnOfCommit(string reason) => Warn(reason, $"A commit to {path} failed: {reason}");
 
     /// <summary>Reports a write that failed because of a setting that the application has to change.</summary>
-    internal void ReportRefusal(string text)
-    {
-        if (!settings.IsOldNode)
-        {
-            Post(SupervisorMessage.Found, Encoding.UTF8.GetBytes(text), (ulong)Finding.Refusal);
-        }
-    }
+    internal void ReportRefusal(string text) =>
+        Post(SupervisorMessage.Found, Encoding.UTF8.GetBytes(text), (ulong)Finding.Refusal);
 
     /// <summary>Suggests <c>--keep-wal</c> if SQLite deletes the WAL often.</summary>
     /// <param name="hasIndex">False under exclusive locking, which that option would prevent.</param>
     internal void OnWalDeleted(bool hasIndex)
     {
-        if (hasIndex && settings is { IsOldNode: false, KeepsIndex: false } && Churn.RecordDeletion())
+        if (hasIndex && !settings.KeepsIndex && Churn.RecordDeletion())
         {
             string text =
                 $"The application closed its last connection to {path} {WalChurn.DeletionsPerMinuteMin} times within "
@@ -94,27 +89,19 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
     internal void ReportForeign(string change)
     {
         IsForeign |= !HasFailed;
-        string reason = $"{path} {change}.";
-        End(SupervisorMessage.Foreign, [.. settings.Name, 0, .. Encoding.UTF8.GetBytes(reason)], reason);
+        End(SupervisorMessage.Foreign, [.. settings.Name, 0, .. Encoding.UTF8.GetBytes($"{path} {change}.")]);
     }
 
     /// <summary>Makes the node end the run.</summary>
-    internal void FailRun(string reason) => End(SupervisorMessage.Failed, Encoding.UTF8.GetBytes(reason), reason);
+    internal void FailRun(string reason) => End(SupervisorMessage.Failed, Encoding.UTF8.GetBytes(reason));
 
-    private void End(SupervisorMessage kind, byte[] body, string reason)
+    private void End(SupervisorMessage kind, byte[] body)
     {
-        if (HasFailed)
+        if (!HasFailed)
         {
-            return;
+            HasFailed = true;
+            Post(kind, body);
         }
-
-        HasFailed = true;
-        if (settings.IsOldNode)
-        {
-            throw new IOException(reason);
-        }
-
-        Post(kind, body);
     }
 
     private void Warn(string key, string line)

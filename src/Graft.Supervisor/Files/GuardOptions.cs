@@ -3,17 +3,13 @@ namespace Graft.Supervisor;
 /// <summary>The databases that a run starts with.</summary>
 /// <param name="Databases">The paths that <c>--database</c> names. The files needn't exist.</param>
 /// <param name="Replicated">The paths of the databases that the node has rebuilt from the replicated pages.</param>
-/// <param name="Protocol">The version of the protocol with the node.</param>
 /// <param name="Rules">The version of the page group's rules.</param>
-/// <param name="IsWhole">In protocol 1, whether the cluster lacks the named databases.</param>
 /// <param name="KeepsWal">Whether each database in WAL mode gets an <see cref="IdleConnection"/>.</param>
 /// <param name="TimersStarted">If set by a test, periodic work waits for this event.</param>
 internal sealed record GuardOptions(
     IReadOnlyList<string> Databases,
     IReadOnlyList<string> Replicated,
-    int Protocol,
     int Rules,
-    bool IsWhole,
     bool KeepsWal = false,
     ManualResetEventSlim? TimersStarted = null
 );

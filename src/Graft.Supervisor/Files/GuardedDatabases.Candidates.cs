@@ -14,7 +14,6 @@ internal sealed partial class GuardedDatabases
     // The files that the application has opened through watched descriptors, oldest first.
     private readonly Dictionary<FileIdentity, DatabasePath> _candidates = [];
     private readonly Queue<FileIdentity> _candidateOrder = [];
-    private readonly HashSet<string> _reported = new(StringComparer.Ordinal);
 
     // The result of the last search, if that file has no guard.
     private DatabasePath? _found;
@@ -28,7 +27,7 @@ internal sealed partial class GuardedDatabases
     {
         bool isSent = true;
         problem = null;
-        for (int position = 0; position < _databases.Count && !_isOldNode; position++)
+        for (int position = 0; position < _databases.Count; position++)
         {
             if (_databases[position] is { Guard: null } named)
             {
@@ -301,18 +300,10 @@ internal sealed partial class GuardedDatabases
 
     private void Refuse(in HeldCall call, DatabasePath path, int error, string reason)
     {
-        const int ReportsMax = 20;
         _past.Refused++;
         _calls.Complete(call, -error);
         string text = $"The application can't use the SQLite database {path}, because it can't be replicated: {reason}";
-        if (!_isOldNode)
-        {
-            Report(Finding.Refusal, text);
-        }
-        else if (_reported.Count < ReportsMax && _reported.Add(text))
-        {
-            _node.Log(LogLevel.Warning, text);
-        }
+        Report(Finding.Refusal, text);
     }
 
     private void Report(Finding finding, string text)

@@ -33,7 +33,6 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     private readonly INodeLink _node;
     private readonly RunRoots _roots;
     private readonly Func<FileIdentity, int> _countOpen;
-    private readonly bool _isOldNode;
     private readonly bool _keepsWal;
     private readonly ManualResetEventSlim? _timersStarted;
 
@@ -64,7 +63,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     )
     {
         (_calls, _node, _roots, _countOpen) = (calls, node, roots, countOpen);
-        (_isOldNode, _rules, _keepsWal) = (options.Protocol == 1, options.Rules, options.KeepsWal);
+        (_rules, _keepsWal) = (options.Rules, options.KeepsWal);
         _timersStarted = options.TimersStarted;
         var replicated = options
             .Replicated.Select(static path => PhysicalPath.Resolve(path))
@@ -78,7 +77,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
             }
 
             _databases.Add(named);
-            OpenNamed(named, _isOldNode ? !options.IsWhole : replicated.Remove(named.ToString()));
+            OpenNamed(named, replicated.Remove(named.ToString()));
         }
 
         foreach (byte[] real in replicated.Order(StringComparer.Ordinal).Select(Encoding.UTF8.GetBytes))
@@ -298,13 +297,6 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     internal string? FindPath(FileIdentity file) =>
         _files.TryGetValue(file, out (DatabasePath Database, FileRole Role) found) ? found.Database.ToString() : null;
 
-    /// <summary>Lists the databases for the handshake of protocol 1. Protocol 2 lists none.</summary>
-    internal IReadOnlyList<(string Path, int PageSize, uint Pages)> ListForHello() =>
-        _isOldNode ? [.. _databases.Select(static database => Describe(database!.Files!))] : [];
-
-    private static (string, int, uint) Describe(DatabaseFiles files) =>
-        DatabaseHeader.Read(files) is var header ? (files.Path, header.PageSize, header.Pages) : default;
-
     private void Audit(long now)
     {
         _audit.Began = _audit.Began == 0 ? now : _audit.Began;
@@ -358,13 +350,6 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
 
     private void OpenNamed(DatabasePath database, bool isReplicated)
     {
-        if (_isOldNode && DatabasePath.Examine(database.Real).Length == 0)
-        {
-            // That node needs every page size in the handshake.
-            File.WriteAllBytes(database.ToString(), DatabaseHeader.CreateEmpty());
-            isReplicated = false;
-        }
-
         using var files = new DatabaseFiles(database.Real, _calls);
         if (!files.Refresh(FileRole.Main) && DatabasePath.Examine(database.Real).Identity != default)
         {
@@ -419,13 +404,13 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
             _databases.Add(null);
         }
 
-        if (database.Position == DatabasesMax * 9 / 10 && !_isOldNode)
+        if (database.Position == DatabasesMax * 9 / 10)
         {
             Report(Finding.Limitation, $"The application has reached 90% of the limit of {DatabasesMax} databases.");
         }
 
         _databases[database.Position] = database;
-        var settings = new GuardSettings((byte)database.Position, database.Name, isReplicated, _isOldNode, _keepsWal);
+        var settings = new GuardSettings((byte)database.Position, database.Name, isReplicated, _keepsWal);
         (database.Files, database.Guard) = (files, new DatabaseGuard(settings, files, _calls, _node));
         database.PollAt = 0;
         database.Guard.SetMajority(_hasMajority);
@@ -437,7 +422,7 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     {
         // Rules 1 have no way to replace a database, apart from one that the cluster doesn't have yet.
         DatabaseGuard guard = database.Guard!;
-        if (_isOldNode || (_rules < 2 && guard.IsReplicated) || _countOpen(database.Files!.Main) > ownDescriptors)
+        if ((_rules < 2 && guard.IsReplicated) || _countOpen(database.Files!.Main) > ownDescriptors)
         {
             return false;
         }

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
@@ -25,19 +24,13 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
 
     // Complete messages that must not be dropped, and that didn't fit into the buffer.
     private readonly Queue<byte[]> _backlog = [];
-    private readonly HintCounters? _unreadHints;
     private int _sent;
     private int _written;
     private int _received;
     private int _unacknowledged;
     private ulong _number;
 
-    internal NodeSocket(string path)
-    {
-        // The node deletes the file once it has accepted the connection.
-        _unreadHints = HintCounters.TryOpen(path);
-        _socket.Connect(new UnixDomainSocketEndPoint(path));
-    }
+    internal NodeSocket(string path) => _socket.Connect(new UnixDomainSocketEndPoint(path));
 
     public bool IsWindowFull => _unacknowledged >= PagesMessage.Window;
 
@@ -55,11 +48,7 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     /// <summary>The body of the latest <see cref="NodeMessage.TakeWritten"/> message.</summary>
     internal WrittenRequest LastRequest { get; private set; }
 
-    public void Dispose()
-    {
-        _socket.Dispose();
-        _unreadHints?.Dispose();
-    }
+    public void Dispose() => _socket.Dispose();
 
     public ulong TakeNumber() => ++_number;
 
@@ -200,34 +189,21 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     internal bool TryTakeConnection([NotNullWhen(true)] out Socket? connection) =>
         _connections.TryDequeue(out connection);
 
-    /// <summary>Sends the handshake that describes the run and its databases.</summary>
-    internal void SendHello(int version, ulong run, IReadOnlyList<(string Path, int PageSize, uint Pages)> databases)
-    {
-        var body = new MemoryStream();
-        Write(body, version, Environment.ProcessId, databases.Count);
-        foreach ((string path, int pageSize, uint pages) in databases)
-        {
-            byte[] name = Encoding.UTF8.GetBytes(path);
-            Write(body, pageSize, (int)pages, name.Length);
-            body.Write(name);
-        }
-
-        SendBody(SupervisorMessage.Hello, run, body.ToArray(), MessageHeader.Yes);
-    }
+    internal void SendHello(ulong run) =>
+        Post(
+            new MessageHeader(0, (byte)SupervisorMessage.Hello, 0, MessageHeader.Yes, run),
+            MemoryMarshal.AsBytes<int>([MessageHeader.Protocol, Environment.ProcessId, 0])
+        );
 
     /// <summary>Sends a line for the node's log. It is dropped if the node has stopped reading.</summary>
-    public void Log(LogLevel level, string line) =>
-        SendBody(SupervisorMessage.Log, (ulong)level, Encoding.UTF8.GetBytes(line));
-
-    /// <summary>
-    /// Sends the exit code of a <c>graft exec</c> command to a node of an older version, which passed no connection.
-    /// Returns false if the send buffer is full.
-    /// </summary>
-    internal bool TrySendExecuted(int client, int exitCode)
+    public void Log(LogLevel level, string line)
     {
-        Span<byte> body = stackalloc byte[4];
-        BinaryPrimitives.WriteInt32LittleEndian(body, exitCode);
-        return SendBody(SupervisorMessage.Executed, (ulong)client, body);
+        byte[] text = Encoding.UTF8.GetBytes(line);
+        if (TryReserve(text.Length, out Span<byte> body))
+        {
+            text.CopyTo(body);
+            Send(new MessageHeader(text.Length, (byte)SupervisorMessage.Log, 0, 0, (ulong)level));
+        }
     }
 
     /// <summary>Reports an outside writer, an unreplicated file or a limitation to the node.</summary>
@@ -237,16 +213,8 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     /// <param name="hint">The operation.</param>
     /// <param name="process">The process.</param>
     /// <param name="treePath">The file.</param>
-    /// <param name="isCounted">Whether the node must know of the hint before it has read it.</param>
-    internal void SendHint(HintKind hint, int process, ReadOnlySpan<byte> treePath, bool isCounted = false)
-    {
-        // The file may have another name by the time that the node sends it, so all links share a counter.
-        ulong counter = isCounted ? _unreadHints?.Add(hint == HintKind.Linked ? [] : treePath) ?? 0 : 0;
-        Post(
-            new MessageHeader(0, (byte)SupervisorMessage.Hint, 0, (ushort)hint, (counter << 32) | (uint)process),
-            treePath
-        );
-    }
+    internal void SendHint(HintKind hint, int process, ReadOnlySpan<byte> treePath) =>
+        Post(new MessageHeader(0, (byte)SupervisorMessage.Hint, 0, (ushort)hint, (uint)process), treePath);
 
     /// <summary>Reports that a process syncs a file, whatever its names are.</summary>
     internal void SendSynced(ulong inode) =>
@@ -286,26 +254,4 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
 
     private void PostText(SupervisorMessage kind, ulong number, string text) =>
         Post(new MessageHeader(0, (byte)kind, 0, 0, number), Encoding.UTF8.GetBytes(text));
-
-    private static void Write(MemoryStream to, params ReadOnlySpan<int> numbers)
-    {
-        Span<byte> bytes = stackalloc byte[4];
-        foreach (int number in numbers)
-        {
-            BinaryPrimitives.WriteInt32LittleEndian(bytes, number);
-            to.Write(bytes);
-        }
-    }
-
-    private bool SendBody(SupervisorMessage kind, ulong number, ReadOnlySpan<byte> content, ushort flags = 0)
-    {
-        bool isReserved = TryReserve(content.Length, out Span<byte> body);
-        if (isReserved)
-        {
-            content.CopyTo(body);
-            Send(new MessageHeader(content.Length, (byte)kind, 0, flags, number));
-        }
-
-        return isReserved;
-    }
 }

@@ -2,7 +2,7 @@ namespace Graft.Supervisor;
 
 /// <summary>
 /// Why a file's written ranges are unknown or too large. The values are in the database field of a
-/// <see cref="SupervisorMessage.Reply"/>, which older nodes ignore.
+/// <see cref="SupervisorMessage.Reply"/>.
 /// </summary>
 internal enum ComparisonCause : byte
 {

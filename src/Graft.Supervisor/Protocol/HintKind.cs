@@ -6,10 +6,6 @@ namespace Graft.Supervisor;
 /// </summary>
 internal enum HintKind : ushort
 {
-    /// <summary>The process opens the file for writing, without <c>O_APPEND</c>.</summary>
-    Opened = 1,
-    OpenedToAppend = 2,
-
     /// <summary>The process calls <c>fsync</c> or <c>fdatasync</c> on the file or directory.</summary>
     Synced = 3,
 
@@ -17,9 +13,6 @@ internal enum HintKind : ushort
     Removing = 4,
     Promoted = 5,
     Released = 6,
-
-    /// <summary>The process calls <c>truncate</c> or <c>ftruncate</c> on the file.</summary>
-    Truncating = 7,
 
     /// <summary>
     /// The path is the source or the target of a new hard link. Instead of a process ID, the hint has the lower 31 bits
@@ -33,7 +26,7 @@ internal enum HintKind : ushort
     /// <summary>The entries of the two preceding <see cref="Removing"/> hints exchange their paths.</summary>
     Exchanging = 10,
 
-    /// <summary>Follows the <see cref="Removing"/> of a directory, which older nodes still need.</summary>
+    /// <summary>Follows the <see cref="Removing"/> of a directory.</summary>
     RemovingDirectory = 11,
 
     /// <summary>The last announced rename or exchange from this path has failed.</summary>

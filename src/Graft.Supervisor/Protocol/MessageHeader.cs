@@ -5,6 +5,9 @@ namespace Graft.Supervisor;
 /// <summary>The 16-byte header of every message between the supervisor and the node, in both directions.</summary>
 internal readonly record struct MessageHeader(int Length, byte Kind, byte Database, ushort Flags, ulong Number)
 {
+    /// <summary>The version of the protocol between the supervisor and the node.</summary>
+    internal const int Protocol = 2;
+
     internal const int Size = 16;
 
     /// <summary>The maximum body size, in bytes.</summary>

@@ -5,18 +5,13 @@ namespace Graft.Supervisor;
 /// </summary>
 internal enum SupervisorMessage : byte
 {
-    /// <summary>
-    /// Its flag means that the supervisor reports the target and the failure of every rename. Older nodes ignore it.
-    /// </summary>
+    /// <summary>Its flag means that the supervisor reports the target and the failure of every rename.</summary>
     Hello = 1,
     Pages = 2,
     Dropped = 3,
     Ended = 4,
     Log = 5,
-    Executed = 6,
     Found = 7,
-
-    // The following kinds are sent only in protocol 2.
     Database = 8,
     Hint = 9,
     Audit = 10,
@@ -26,7 +21,7 @@ internal enum SupervisorMessage : byte
     Barrier = 14,
     Pong = 15,
 
-    // The following kinds are sent only with --track-writes.
+    // The following kinds are sent only with --files.
     Reply = 16,
     Stage = 17,
     Synced = 18,
@@ -41,12 +36,11 @@ internal enum BarrierKind : ushort
     /// <summary>Throttled writers or a hidden removal, for which the outcome is irrelevant.</summary>
     Writers = 1,
 
-    /// <summary>A sync. A node of release 0.4.0 decides this kind like <see cref="Command"/>.</summary>
+    /// <summary>A sync.</summary>
     Sync = 2,
 
     /// <summary>
     /// A call that needs only the earlier hints to be processed. The node refuses it while a directory awaits a scan.
-    /// Nodes up to release 0.5.0 replicate the files instead.
     /// </summary>
     Hints = 3,
 }
@@ -60,7 +54,8 @@ internal enum NodeMessage : byte
     Signal = 4,
     Stop = 5,
     Execute = 6,
-    SignalExecuted = 7,
+
+    /// <summary>Only a node of release 0.6.0 sends this kind, because it can switch during a run.</summary>
     Rules = 8,
     PartHandled = 9,
     Ping = 10,
@@ -86,13 +81,12 @@ internal enum Finding : byte
 
     /// <summary>
     /// Interception is limited, for example because the application can't be traced. The text is a complete message.
-    /// Sent only in protocol 2.
     /// </summary>
     Limitation = 4,
 
     /// <summary>
     /// The application has just failed to use a database that can't be replicated. The text is a complete message.
-    /// Sent for every such failure, and only in protocol 2.
+    /// Sent for every such failure.
     /// </summary>
     Refusal = 5,
 }

@@ -312,7 +312,7 @@ internal sealed class SyncedFiles(
         }
     }
 
-    // Inode numbers are ambiguous across file systems, and a node of release 0.4.0 ignores them.
+    // Inode numbers are ambiguous across file systems.
     private void SendName(ReadOnlySpan<byte> path)
     {
         if (!IsDeleted(path) && roots.TryGetTreePath(path, _treePath, out int length))

@@ -9,13 +9,13 @@ public sealed class HintTests : IDisposable
     {
         Directory.CreateDirectory(Path.Join(_folder.Folder, "volume/site"));
         Directory.CreateSymbolicLink(Path.Join(_folder.Folder, "current"), "volume/site");
-        _folder.Options = ["--files", $"site={_folder.Folder}/current", "--exclude", "*.log"];
+        _folder.Options = ["--files", $"site={_folder.Folder}/current", "--track-writes", "--exclude", "*.log"];
     }
 
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void Opens_syncs_and_deletions_are_reported_with_their_tree_paths_and_process()
+    public void Renames_and_deletions_are_reported_with_their_tree_paths_and_process()
     {
         using NodeDouble node = _folder.Start(
             "python3",
@@ -50,18 +50,14 @@ public sealed class HintTests : IDisposable
 
         Assert.Equal(
             [
-                "Opened site/a/new",
-                "Synced site/a/new",
-                "OpenedToAppend site/a/target",
-                "OpenedToAppend site/a/table",
-                "Truncating site/a/table",
                 "Removing site/a/new",
+                "RenamingFileTo site/a/renamed",
                 "Removing site/dangling",
                 "Removing site/b",
                 "RemovingDirectory site/b",
                 "Removing site/a/renamed",
                 "Removing site/a/table",
-                "Truncating site/a/table",
+                "Exchanging site/a/table",
             ],
             node.Hints.Select(static hint => $"{hint.Kind} {hint.Path}")
         );
@@ -72,7 +68,6 @@ public sealed class HintTests : IDisposable
     [Fact]
     public void The_target_of_a_renamed_file_is_reported_if_it_stays_replicated()
     {
-        _folder.Options = [.. _folder.Options, "--track-writes"];
         using NodeDouble node = _folder.Start("sh", "-c", "cd current && echo > a && mv a b && mv b b.log");
 
         Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
@@ -87,7 +82,6 @@ public sealed class HintTests : IDisposable
     [Fact]
     public void Renames_of_directories_and_deletions_through_a_bind_mount_are_reported()
     {
-        _folder.Options = [.. _folder.Options, "--track-writes"];
         using NodeDouble node = _folder.Start(
             "python3",
             "-B",
@@ -169,7 +163,7 @@ public sealed class HintTests : IDisposable
     }
 
     [Fact]
-    public void Links_and_opens_of_existing_files_are_counted_and_a_link_reports_its_inode()
+    public void A_link_is_reported_with_its_inode_number()
     {
         using NodeDouble node = _folder.Start(
             "python3",
@@ -177,8 +171,7 @@ public sealed class HintTests : IDisposable
             "-c",
             """
             import os
-            for name in ["once", "twice", "twice"]: open("current/" + name, "w").close()
-            os.truncate("current/once", 0)
+            open("current/once", "w").close()
             os.link("current/once", "outside")
             draft = os.open("current", os.O_TMPFILE | os.O_WRONLY)
             os.link(f"/proc/self/fd/{draft}", "upload", dst_dir_fd=os.open("current", os.O_RDONLY))
@@ -189,15 +182,10 @@ public sealed class HintTests : IDisposable
         Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
 
         Assert.Equal(
-            ["Truncating site/once", "Linked site/once", "Linked ", "Linked site/upload"],
-            node.Hints.Skip(3).Select(static hint => $"{hint.Kind} {hint.Path}")
+            ["Linked site/once", "Linked ", "Linked site/upload"],
+            node.Hints.Select(static hint => $"{hint.Kind} {hint.Path}")
         );
         Assert.Equal(node.Output, $"{node.HintProcess}\n");
-        HintCounters unread = node.UnreadHints!;
-        Assert.Equal(
-            (false, true, true),
-            (unread.MayContain("site/once"u8), unread.MayContain("site/twice"u8), unread.MayContain([]))
-        );
     }
 
     [Fact]
@@ -240,7 +228,8 @@ public sealed class HintTests : IDisposable
             print("ready", flush=True)
             sys.stdin.readline()
             for n in range({Count}):
-                os.close(os.open(directory + "/file", os.O_WRONLY | os.O_CREAT))
+                os.symlink("x", directory + "/link")
+                os.unlink(directory + "/link")
                 if n == 2000: print("buffer is full", flush=True)
             """
         );

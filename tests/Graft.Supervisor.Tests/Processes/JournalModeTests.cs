@@ -167,17 +167,6 @@ public sealed class JournalModeTests : IDisposable
         Assert.Contains("multi-database commit", node.Failure, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void A_node_of_release_0_2_gets_an_empty_database_in_WAL_mode()
-    {
-        _folder.Protocol = 1;
-        using NodeDouble node = StartShell("create table t(a)");
-
-        Assert.Equal("[('wal', 'ok')]", node.Ask("select * from pragma_journal_mode, pragma_integrity_check"));
-
-        Finish(node);
-    }
-
     private NodeDouble StartShell(string sql, params string[] others)
     {
         NodeDouble node = _folder.StartWith(["app.db", .. others], "python3", "-c", ProgramFolder.Shell);

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net.Sockets;
@@ -25,7 +24,6 @@ internal sealed class NodeDouble : IDisposable
     private readonly Thread _reader;
     private readonly StringBuilder _output = new();
     private readonly StringBuilder _errors = new();
-    private readonly bool _isOldNode;
     private readonly ConcurrentQueue<ByteRange[]?> _replies = [];
     private List<ulong>? _heldBarriers;
     private bool _isHolding;
@@ -41,7 +39,7 @@ internal sealed class NodeDouble : IDisposable
     /// <param name="lease">How long the run may last. If zero, the application doesn't start.</param>
     /// <param name="user">The user to run the supervisor as, if the tests run as root.</param>
     /// <param name="options">More arguments for the supervisor.</param>
-    /// <param name="protocol">The protocol version.</param>
+    /// <param name="rules">The version of the page group's rules.</param>
     /// <param name="isTracing">Whether the supervisor traces the application.</param>
     /// <param name="wrapper">A command that executes the supervisor's command line.</param>
     internal NodeDouble(
@@ -52,7 +50,7 @@ internal sealed class NodeDouble : IDisposable
         TimeSpan lease,
         string? user = null,
         string[]? options = null,
-        int protocol = 2,
+        int rules = 2,
         bool isTracing = true,
         string[]? wrapper = null
     )
@@ -61,22 +59,9 @@ internal sealed class NodeDouble : IDisposable
         File.Delete(path);
         _listener.Bind(new UnixDomainSocketEndPoint(path));
         _listener.Listen();
-        UnreadHints = user is null && options?.Contains("--files") == true ? HintCounters.Create(path) : null;
         TypedLine.OpenToAll(path);
-        (_copies, _isOldNode) = (copies, protocol == 1);
+        _copies = copies;
         string[] replicated = [.. copies.Where(static copy => copy.Value.Exists).Select(static copy => copy.Key)];
-        string[] state =
-            protocol == 2
-                ?
-                [
-                    "--protocol",
-                    "2",
-                    "--rules",
-                    "2",
-                    .. replicated.SelectMany(name => (string[])["--replicated", name]),
-                ]
-            : replicated.Length == 0 ? ["--whole"]
-            : [];
         Copies = [.. databases.Select(name => copies.GetValueOrDefault(name) ?? (copies[name] = new DatabaseCopy()))];
         string[] arguments =
         [
@@ -90,7 +75,11 @@ internal sealed class NodeDouble : IDisposable
             "7",
             "--home",
             folder,
-            .. state,
+            "--protocol",
+            "2",
+            "--rules",
+            $"{rules}",
+            .. replicated.SelectMany(name => (string[])["--replicated", name]),
             .. options ?? [],
             .. databases.SelectMany(name => (string[])["--database", name]),
             "--",
@@ -127,9 +116,6 @@ internal sealed class NodeDouble : IDisposable
     internal List<string> Log { get; } = [];
 
     internal IReadOnlyList<(HintKind Kind, string Path)> Hints { get; private set; } = [];
-
-    /// <summary>The counters of the hints, which this object never decrements. Null without directories.</summary>
-    internal HintCounters? UnreadHints { get; }
 
     /// <summary>The process of the latest hint.</summary>
     internal ulong HintProcess { get; private set; }
@@ -224,7 +210,6 @@ internal sealed class NodeDouble : IDisposable
         _reader.Join();
         _isReading.Dispose();
         _listener.Dispose();
-        UnreadHints?.Dispose();
     }
 
     internal void Send(NodeMessage kind, ushort flags, ulong number)
@@ -395,7 +380,6 @@ internal sealed class NodeDouble : IDisposable
         {
             case SupervisorMessage.Hello:
                 HelloFlags = message.Flags;
-                ReadPageSizes(body);
                 break;
             case SupervisorMessage.Database:
                 var database = DatabaseMessage.Read(body);
@@ -409,7 +393,7 @@ internal sealed class NodeDouble : IDisposable
                 HiddenCalls = (RemovalCalls)message.Number;
                 break;
             case SupervisorMessage.Hint:
-                (HintProcess, CommitsAtHint) = (message.Number & uint.MaxValue, Commits);
+                (HintProcess, CommitsAtHint) = (message.Number, Commits);
                 Hints = [.. Hints, ((HintKind)message.Flags, Encoding.UTF8.GetString(body))];
                 break;
             case SupervisorMessage.Failed or SupervisorMessage.Foreign:
@@ -454,7 +438,7 @@ internal sealed class NodeDouble : IDisposable
                 {
                     DelayedParts++;
                 }
-                else if (!_isOldNode)
+                else
                 {
                     TrySend(NodeMessage.PartHandled, false, 0);
                 }
@@ -479,18 +463,6 @@ internal sealed class NodeDouble : IDisposable
         else
         {
             Commit(message);
-        }
-    }
-
-    // Only protocol 1 lists the databases in its handshake.
-    private void ReadPageSizes(byte[] hello)
-    {
-        int at = 12;
-        for (int position = 0; position < BinaryPrimitives.ReadInt32LittleEndian(hello.AsSpan(8)); position++)
-        {
-            _byPosition[position] = Copies[position];
-            Copies[position].PageSize = BinaryPrimitives.ReadInt32LittleEndian(hello.AsSpan(at));
-            at += 12 + BinaryPrimitives.ReadInt32LittleEndian(hello.AsSpan(at + 8));
         }
     }
 

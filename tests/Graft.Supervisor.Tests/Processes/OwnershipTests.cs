@@ -59,6 +59,25 @@ public sealed class OwnershipTests : IDisposable
         _folder.AssertCopied();
     }
 
+    /// <summary>A node of release 0.6.0 starts this supervisor after a package upgrade.</summary>
+    [Fact]
+    public void A_database_can_be_removed_only_after_a_node_under_rules_1_has_reported_the_switch()
+    {
+        _folder.Rules = 1;
+        using NodeDouble node = _folder.Start(
+            "sh",
+            "-c",
+            "python3 sql.py app.db 'create table t(a)'; while read a; do rm app.db 2>/dev/null; echo $?; done"
+        );
+        Assert.Equal("1", node.Ask("remove"));
+
+        node.Send(NodeMessage.Rules, 0, 2);
+        node.Send(NodeMessage.Majority, MessageHeader.Yes, 0);
+        node.WaitForLog("Quorum restored");
+
+        Assert.Equal("0", node.Ask("remove"));
+    }
+
     [Fact]
     public void A_first_transaction_without_locks_can_be_rolled_back_after_it_has_spilled()
     {
@@ -234,7 +253,7 @@ public sealed class OwnershipTests : IDisposable
     [Fact]
     public void Databases_in_a_replicated_directory_are_discovered_and_other_files_are_unrestricted()
     {
-        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        ReplicateDirectory();
         using NodeDouble node = _folder.StartWith(
             [],
             "sh",
@@ -255,7 +274,7 @@ public sealed class OwnershipTests : IDisposable
     [Fact]
     public void A_discovered_database_is_replicated_before_its_first_connection_can_use_it()
     {
-        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        ReplicateDirectory();
         _folder.Type("python3", "sql.py", "data/7.db", "pragma journal_mode=wal; create table t as select 1 a");
         using NodeDouble node = _folder.StartWith([], "sh", "-c", "read a; python3 sql.py data/7.db 'select * from t'");
         node.Hold(true);
@@ -274,7 +293,7 @@ public sealed class OwnershipTests : IDisposable
     [InlineData("exclusive")]
     public void A_discovered_database_with_a_WAL_is_replicated_whole_before_it_can_be_used(string lockingMode)
     {
-        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        ReplicateDirectory();
         _folder.Type(
             "python3",
             "-c",
@@ -293,14 +312,15 @@ public sealed class OwnershipTests : IDisposable
             import os, sqlite3
             c = sqlite3.connect("data/7.db")
             c.executescript("pragma locking_mode={lockingMode}; select * from t")
-            open("data/used", "w")
+            os.symlink("x", "data/used")
+            os.unlink("data/used")
             os._exit(0)
             """
         );
 
         Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
 
-        Assert.Equal(((HintKind.Opened, "data/used"), 1, 1), (node.Hints[^1], node.CommitsAtHint, node.Commits));
+        Assert.Equal(((HintKind.Removing, "data/used"), 1, 1), (node.Hints[^1], node.CommitsAtHint, node.Commits));
         Assert.Equal("[(1,)]", _folder.QueryCopy("select * from t", "data/7.db"));
     }
 
@@ -323,7 +343,7 @@ public sealed class OwnershipTests : IDisposable
     [Fact]
     public void A_release_is_reported_while_the_first_send_of_a_large_database_waits_for_the_node()
     {
-        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        ReplicateDirectory();
         _folder.Type("python3", "sql.py", "data/large.db", "create table t as select zeroblob(9000000) a");
         using NodeDouble node = _folder.StartWith(
             [],
@@ -437,7 +457,7 @@ public sealed class OwnershipTests : IDisposable
     [Fact]
     public void A_command_fails_if_its_files_cannot_be_replicated()
     {
-        _folder.Options = ["--files", $"data={Directory.CreateDirectory(Path.Join(_folder.Folder, "data")).FullName}"];
+        ReplicateDirectory();
         using NodeDouble node = _folder.StartWith([], "sh", "-c", "echo ready; read line");
         node.WaitFor(() => node.Output == "ready\n");
         using var accepted = new TypedLine(node, _folder.Folder, "$GRAFT touch data/a");
@@ -541,6 +561,12 @@ public sealed class OwnershipTests : IDisposable
         _folder.AssertCopied();
         Assert.Equal("[]", node.Ask("insert into t values(1)"));
         Assert.Equal("[(2, 'ok')]", node.Ask("select count(*), (select * from pragma_integrity_check) from t"));
+    }
+
+    private void ReplicateDirectory()
+    {
+        DirectoryInfo data = Directory.CreateDirectory(Path.Join(_folder.Folder, "data"));
+        _folder.Options = ["--files", $"data={data.FullName}", "--track-writes"];
     }
 
     // The copy has the same size as the database, and in WAL mode all commits are in both the WAL and the main file.

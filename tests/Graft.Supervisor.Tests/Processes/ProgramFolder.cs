@@ -50,7 +50,7 @@ internal sealed class ProgramFolder : IDisposable
     /// <summary>More arguments for the supervisor.</summary>
     internal string[] Options { get; set; } = [];
 
-    internal int Protocol { get; set; } = 2;
+    internal int Rules { get; set; } = 2;
 
     internal bool IsTracing { get; set; } = true;
 
@@ -110,7 +110,7 @@ internal sealed class ProgramFolder : IDisposable
             }
         }
 
-        return new NodeDouble(Folder, databases, _copies, command, Lease, User, Options, Protocol, IsTracing, Wrapper);
+        return new NodeDouble(Folder, databases, _copies, command, Lease, User, Options, Rules, IsTracing, Wrapper);
     }
 
     /// <summary>Runs SQL on the replicated copy of a database, and returns the last statement's rows.</summary>

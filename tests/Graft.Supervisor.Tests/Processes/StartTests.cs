@@ -53,7 +53,7 @@ public sealed class StartTests : IDisposable
     public void The_node_learns_why_the_supervisor_failed()
     {
         File.CreateSymbolicLink(Path.Join(_folder.Folder, "loop"), "loop");
-        _folder.Options = ["--files", $"loop={_folder.Folder}/loop"];
+        _folder.Options = ["--files", $"loop={_folder.Folder}/loop", "--track-writes"];
         _folder.Lease = TimeSpan.Zero;
         using NodeDouble node = _folder.Start("true");
 
