@@ -16,12 +16,9 @@ internal static class PageQuery
     internal static ReadOnlyMemory<byte> Answer(TreeImage image, ReadOnlyMemory<byte> query)
     {
         IReadOnlyList<PageDatabase> databases = image.View.ListDatabases();
-        using var response = new MemoryStream();
         if (query.IsEmpty)
         {
-            using var writer = new BinaryWriter(response);
-            CatalogCodec.Write(writer, image.View.Run, databases);
-            return response.ToArray();
+            return CatalogCodec.Encode(image.View.Run, databases);
         }
 
         string name = Encoding.UTF8.GetString(query.Span);

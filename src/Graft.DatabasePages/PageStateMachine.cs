@@ -15,9 +15,9 @@ namespace Graft.DatabasePages;
 /// (docs/internals/pages.md).
 /// </para>
 /// <para>
-/// A log starts under rules 1 (<see cref="LegacyReplica"/>), and <see cref="PageCommand.Switch"/> migrates it to rules
-/// 2 (<see cref="TreeReplica"/>). The internal members are thread-safe. They show a command by the time that its
-/// sender has the result, even if the commit is deferred.
+/// A log starts under rules 1, and <see cref="PageCommand.Switch"/> changes it to rules 2 (<see cref="TreeReplica"/>).
+/// That is the first command of a new cluster, so only old data needs <see cref="LegacyReplica"/>. The internal members
+/// are thread-safe. They show a command by the time that its sender has the result, even if the commit is deferred.
 /// </para>
 /// </remarks>
 internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
@@ -29,11 +29,11 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
 {
     // Keeps the replica from being exchanged and destroyed while a reader captures it.
     private readonly Lock _gate = new();
-    private readonly TaskCompletionSource _hasTree = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile IPageReplica? _replica;
 
-    // The replica under the other rules that takes over at the next commit.
+    // The replica that takes over at the next commit, and the node's rows that it inherits from its predecessor.
     private IPageReplica? _successor;
+    private IReadOnlyList<StateRow> _inheritedRows = [];
 
     // During a repair, the closed replica whose tree readers still see. An older tree would roll back mirrored files.
     private volatile IPageReplica? _damaged;
@@ -74,6 +74,9 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// The rules in force on this node: 1 before the switch or before the state is open, and 2 afterwards.
     /// </summary>
     internal int Rules => Visible?.Rules ?? 1;
+
+    /// <summary>Why a switch would be refused now, or null. Meaningful only under rules 1.</summary>
+    internal string? SwitchProblem => TreeReplica.CheckNames(View.ListDatabases());
 
     /// <inheritdoc cref="IPageReplica.IsDiscarded"/>
     internal bool IsDiscarded => _replica is { IsDiscarded: true };
@@ -134,13 +137,14 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
             tree = null;
         }
 
-        IPageReplica replica = tree ?? (IPageReplica)new LegacyReplica(_disk, options, PauseAsync);
+        var files = new PageFiles(_disk);
+        bool isLegacy = tree is null && files.ListJournals().Count > 0;
+        IPageReplica replica = isLegacy ? NewLegacy() : (IPageReplica?)tree ?? new EmptyReplica();
         _replica = replica;
         IReadOnlyList<StateRow> rows = replica.Open();
-        if (tree is not null)
+        if (!isLegacy)
         {
-            new PageFiles(_disk).DeleteAll();
-            _hasTree.TrySetResult();
+            files.DeleteAll();
         }
 
         return ValueTask.FromResult(rows);
@@ -153,10 +157,13 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         for (int i = 0; i < batch.Count; i++)
         {
             IPageReplica replica = _successor ?? Replica;
-            PageAnswer result =
-                replica is LegacyReplica legacy && PageCommand.IsSwitch(batch[i].Span)
-                    ? await SwitchAsync(legacy, batch.At(i).Index)
-                    : replica.Apply(batch[i], batch.At(i).Index);
+            LogIndex index = batch.At(i).Index;
+            PageAnswer result = replica switch
+            {
+                EmptyReplica empty => ApplyFirst(empty, batch[i], index),
+                LegacyReplica legacy when PageCommand.IsSwitch(batch[i].Span) => await SwitchAsync(legacy, index),
+                _ => replica.Apply(batch[i], index),
+            };
 
             // The databases of the previous format were complete before the switch.
             ((_successor ?? Replica) as TreeReplica)?.RecordCompletion(
@@ -241,14 +248,14 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         image.ReadExactly(magic);
         switch (BinaryPrimitives.ReadUInt32LittleEndian(magic), Replica)
         {
-            case (TreeSnapshot.Magic, LegacyReplica):
+            case (TreeSnapshot.Magic, not TreeReplica):
                 _successor = OpenTree();
                 break;
-            case (PageSnapshot.Magic, TreeReplica):
-                _successor = new LegacyReplica(_disk!, options, PauseAsync);
+            case (CatalogCodec.SnapshotMagic, not LegacyReplica):
+                _successor = NewLegacy();
                 _successor.Open();
                 break;
-            case (not (TreeSnapshot.Magic or PageSnapshot.Magic), _):
+            case (not (TreeSnapshot.Magic or CatalogCodec.SnapshotMagic), _):
                 throw new InvalidDataException(
                     "The snapshot is not a snapshot of an application's files, or was written by a newer version of "
                         + "Graft (wrong magic number)."
@@ -279,21 +286,17 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         }
 
         _successor?.Dispose();
-        _successor = null;
+        (_successor, _inheritedRows) = (null, []);
         Replica.Dispose();
         new PageFiles(_disk!).DeleteAll();
         TreeReplica.SetAside(_disk!);
-        _replica = new LegacyReplica(_disk!, options, PauseAsync);
-        _replica.Open();
+        _replica = new EmptyReplica();
         return default;
     }
 
     void IRepairableStateMachine.DeleteDamagedFiles() => TreeReplica.DeleteFailed(_disk!);
 
     void IRepairableStateMachine.EndRepair() => _damaged = null;
-
-    /// <summary>Waits until rules 2 are in force on this node.</summary>
-    internal Task WaitForTreeAsync(CancellationToken cancellation) => _hasTree.Task.WaitAsync(cancellation);
 
     /// <inheritdoc cref="BatchApplier.Accepts"/>
     internal bool Accepts(ReadOnlyMemory<byte> batch) =>
@@ -307,6 +310,8 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
 
     private TreeReplica OpenTree() => new(_disk!, options, _space, failure => _halt(failure));
 
+    private LegacyReplica NewLegacy() => new(_disk!, options, PauseAsync);
+
     private TreeImage OpenImage()
     {
         lock (_gate)
@@ -315,6 +320,22 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
                 ? Replica.Capture()
                 : throw new IOException("This node is repairing its replica of the application's data. Try again.");
         }
+    }
+
+    private PageAnswer ApplyFirst(EmptyReplica empty, ReadOnlyMemory<byte> command, LogIndex index)
+    {
+        _inheritedRows = empty.Rows;
+        if (PageCommand.IsSwitch(command.Span))
+        {
+            TreeReplica tree = OpenTree();
+            _successor = tree;
+            tree.Create(run: default, index);
+            return default;
+        }
+
+        _successor = NewLegacy();
+        _successor.Open();
+        return _successor.Apply(command, index);
     }
 
     private async ValueTask<PageAnswer> SwitchAsync(LegacyReplica legacy, LogIndex index)
@@ -327,16 +348,17 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         }
 
         TreeReplica tree = OpenTree();
-        _successor = tree;
-        await tree.MigrateAsync(image, legacy.Rows, index);
+        (_successor, _inheritedRows) = (tree, legacy.Rows);
+        await tree.MigrateAsync(image, index);
         return default;
     }
 
-    // The successor's first commit is durable, so a crash leaves at least one complete state. If it leaves both, the
-    // tree is opened.
+    // The first commit of a migrated or restored state is durable, so a crash leaves at least one complete state. If it
+    // leaves both, the tree is opened.
     private void Exchange(IPageReplica successor, StateCommit commit)
     {
-        successor.Commit(commit);
+        successor.Commit(commit.ReplacesRows ? commit : commit with { Rows = [.. _inheritedRows, .. commit.Rows] });
+        _inheritedRows = [];
         IPageReplica previous = Replica;
         lock (_gate)
         {
@@ -344,10 +366,6 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         }
 
         previous.Destroy();
-        if (successor is TreeReplica)
-        {
-            _hasTree.TrySetResult();
-        }
     }
 
     // Throttles the digest to DigestBytesPerSecond.

@@ -2,7 +2,6 @@ using Graft.Consensus;
 using Graft.DatabasePages;
 using Graft.Network;
 using Graft.Server;
-using Graft.Sqlite;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -38,8 +37,6 @@ internal sealed class ProgramNode : IAsyncDisposable
     private ProgramHost? _host;
     private ProgramMeter? _meter;
     private ProgramDirectories? _directories;
-    private TreeSwitch? _switch;
-    private Task _switching = Task.CompletedTask;
     private Task _running = Task.CompletedTask;
 
     private ProgramNode(ProgramOptions options, ILogger logger)
@@ -122,7 +119,6 @@ internal sealed class ProgramNode : IAsyncDisposable
         _proxies.Clear();
         await _stop.CancelAsync();
         await _running;
-        await _switching;
         return _host?.Runner.ExitCode ?? 0;
     }
 
@@ -168,11 +164,6 @@ internal sealed class ProgramNode : IAsyncDisposable
                 DeleteFormerDatabase = name => _files.TryDeleteReplicated(name, _stop.Token),
                 IsNewerDatabase = name => _files.TryPrepareImport(name, _machine.Tree, _stop.Token),
                 DatabaseImported = _files.ConfirmImport,
-
-                // This rule set takes effect when the last node has left release 0.4.0, and prevents a rollback.
-                HasOldMembers = () =>
-                    !Server.Database.Machine.HasAgreed
-                    || Server.Database.Machine.SqlRulesVersion < RuleSets.Sixth.Number,
             };
         }
 
@@ -228,14 +219,9 @@ internal sealed class ProgramNode : IAsyncDisposable
             return;
         }
 
-        _switch = new TreeSwitch(Server.Node, pages, _machine, _logger);
-        _switching = _switch.RunAsync(_stop.Token);
         _pages = pages;
         var machines = new ProgramMachines(Server.Node, pages, Server.Address, _options.Machines);
-        var placement = new ProgramPlacement(_options, Server.Node, pages, _files, _directories, machines, _logger)
-        {
-            DescribeUpgrade = () => _switch.Waiting,
-        };
+        var placement = new ProgramPlacement(_options, Server.Node, pages, _files, _directories, machines, _logger);
         var runner = new ProgramRunner(_options, pages, _files, _directories, _health, _output, _logger)
         {
             Changed = () => _locator?.Refresh(),
@@ -243,7 +229,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         };
         var host = new ProgramHost(Server.Node, pages, placement, runner, machines, _health, _logger)
         {
-            Preparing = _switch.SwitchIfNewAsync,
+            Preparing = new TreeSwitch(Server.Node, pages, _machine, _logger).EnsureAsync,
         };
         Server.Node.DeclineLeadershipWhile(() => _health.Failures > 0);
         _host = host;
@@ -311,15 +297,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         DirectoryStatus? directories = _directories?.Describe();
         FileWarnings findings = host.Runner.Findings;
         string missed = IsUp ? findings.RecentRefusal ?? MissedDatabase.Describe(findings, HasReplicatedDatabase) : "";
-        string[] notes =
-        [
-            _health.Note,
-            aboutFiles,
-            directories?.Notes ?? "",
-            findings.ToString(),
-            MissingPages,
-            _switch!.Warning,
-        ];
+        string[] notes = [_health.Note, aboutFiles, directories?.Notes ?? "", findings.ToString(), MissingPages];
         return host.Placement.DescribeFiles(vitals) with
         {
             ProgramUnreplicatedFiles = unreplicated + (directories?.SetAside ?? 0),
@@ -329,10 +307,8 @@ internal sealed class ProgramNode : IAsyncDisposable
         };
     }
 
-    // The store of release 0.2.0 always has a database.
     private bool HasReplicatedDatabase() =>
-        _machine.Rules < 2
-        || _machine
+        _machine
             .Tree.ListDatabases()
             .Any(path => !path.IsRoot || !DatabasePlaceholder.IsAt(_machine.Tree, path.ToString()));
 

@@ -4,6 +4,17 @@ namespace Graft.DatabasePages;
 /// <remarks>Query responses and the files of release 0.2.0 share this format, so it must not change.</remarks>
 internal static class CatalogCodec
 {
+    /// <summary>"GPG1", which precedes the catalog in a snapshot under rules 1.</summary>
+    internal const uint SnapshotMagic = 0x31504747;
+
+    internal static byte[] Encode(LastRun run, IReadOnlyCollection<PageDatabase> databases)
+    {
+        using var bytes = new MemoryStream();
+        using var writer = new BinaryWriter(bytes);
+        Write(writer, run, databases);
+        return bytes.ToArray();
+    }
+
     internal static void Write(BinaryWriter writer, LastRun run, IReadOnlyCollection<PageDatabase> databases)
     {
         writer.Write(run.Number);

@@ -6,7 +6,7 @@ namespace Graft.DatabasePages;
 
 /// <summary>
 /// The replica under rules 1, which has databases but no other files. Its files, snapshots, digests and results are
-/// those of release 0.2.0, so that old and new nodes work together and a node can be downgraded.
+/// those of release 0.2.0. It opens and replays data from before the switch.
 /// </summary>
 internal sealed class LegacyReplica : IPageReplica
 {

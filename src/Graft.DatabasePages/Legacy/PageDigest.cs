@@ -15,10 +15,7 @@ internal sealed class PageDigest(PageImage image, Func<int, ValueTask> pause) : 
     public async ValueTask<UInt128> ComputeAsync(CancellationToken cancellation)
     {
         await image.ForEachAsync(Add, pause, cancellation);
-        using var catalog = new MemoryStream();
-        using var writer = new BinaryWriter(catalog);
-        CatalogCodec.Write(writer, image.Run, image.Databases);
-        return unchecked(_sum + StateDigest.Of(catalog.ToArray()));
+        return unchecked(_sum + StateDigest.Of(CatalogCodec.Encode(image.Run, image.Databases)));
     }
 
     public void Dispose() => image.Dispose();

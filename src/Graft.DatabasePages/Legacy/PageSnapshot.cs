@@ -5,12 +5,10 @@ namespace Graft.DatabasePages;
 /// <summary>A snapshot of all databases and of the received parts of incomplete transactions.</summary>
 internal sealed class PageSnapshot(PageImage state) : IStateImage
 {
-    internal const uint Magic = 0x31504747;
-
     public async ValueTask WriteAsync(Stream image, CancellationToken cancellation)
     {
         var head = new BinaryWriter(image);
-        head.Write(Magic);
+        head.Write(CatalogCodec.SnapshotMagic);
         CatalogCodec.Write(head, state.Run, state.Databases);
         head.Flush();
         var pages = new PageSetWriter(image);

@@ -267,7 +267,6 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             if (mayFlush && failure is null && isFinal && !IsWiped())
             {
                 await Trash.PurgeAsync();
-                failure = Trash.HasReleased ? await FlushAsync(cancellation) : null;
             }
 
             _isComplete = mayFlush && failure is null;

@@ -151,7 +151,7 @@ internal sealed class Publication
             return path;
         }
 
-        _removed.Add(new RemovedEntry(path, entry, node, IsOverwritten: isNew && !(isDirectory && wasDirectory)));
+        _removed.Add(new RemovedEntry(path, entry, IsOverwritten: isNew && !(isDirectory && wasDirectory)));
         return null;
     }
 

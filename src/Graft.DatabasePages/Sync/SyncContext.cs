@@ -44,12 +44,6 @@ internal sealed record SyncContext(
     /// <summary>Called between a capture and its publication. An exception must end the run.</summary>
     internal Action? CheckCapture { get; init; }
 
-    /// <summary>
-    /// Returns whether a member may run a release that doesn't restore the trash. What outside processes delete then
-    /// stays in its root until the deletions are final.
-    /// </summary>
-    internal Func<bool> HasOldMembers { get; init; } = static () => false;
-
     /// <summary>The limits that the tree enforces.</summary>
     internal TreeLimits Limits { get; init; } = new();
 

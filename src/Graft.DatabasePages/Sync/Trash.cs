@@ -18,13 +18,7 @@ internal sealed class Trash(SyncContext context, ChangeTracker tracker, PageRun 
 
     private static readonly PlannedOperation Purge = new(default, static batch => batch.TryAddDelete(TreePath.Trash));
 
-    // The missing paths that are still in their roots, before and after their deletions have become final.
-    private readonly HashSet<TreePath> _delayed = [];
-    private readonly HashSet<TreePath> _released = [];
     private volatile Period? _period;
-
-    /// <summary>Whether delayed deletions have become final, and need a publication.</summary>
-    internal bool HasReleased => _released.Count > 0;
 
     internal AmbiguousDeletions Ambiguous { get; } = new(context.Tree, context.Time);
 
@@ -117,15 +111,9 @@ internal sealed class Trash(SyncContext context, ChangeTracker tracker, PageRun 
         }
     }
 
-    /// <summary>Returns whether an entry's deletion was delayed, and is final now.</summary>
-    internal bool IsReleased(TreePath path) => _released.Contains(path);
-
     internal void OnPublished(TrashPlan plan)
     {
-        int known = _delayed.Count;
-        _delayed.UnionWith(plan.Delayed);
-        _released.Clear();
-        if (plan.KeepsOutside || _delayed.Count > known)
+        if (plan.KeepsOutside)
         {
             OnAdded();
         }
@@ -182,13 +170,6 @@ internal sealed class Trash(SyncContext context, ChangeTracker tracker, PageRun 
 
     private async ValueTask DeleteAsync(List<PlannedOperation> operations)
     {
-        foreach (TreePath path in _delayed)
-        {
-            _released.Add(path);
-            tracker.MarkForComparison(path);
-        }
-
-        _delayed.Clear();
         try
         {
             await (operations.Count > 0 ? new BatchSender(run, context.Time).ApplyAsync(operations) : default);

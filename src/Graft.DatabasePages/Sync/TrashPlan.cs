@@ -12,7 +12,6 @@ internal sealed class TrashPlan
     private readonly ChangeTracker _tracker;
     private readonly Trash _trash;
     private readonly bool _keepsEntries;
-    private readonly bool _delays;
 
     // The published paths of the inode numbers that the draft's files have.
     private readonly Lazy<HashSet<TreePath?>> _seen;
@@ -23,9 +22,8 @@ internal sealed class TrashPlan
     private readonly HashSet<TreePath> _doubted = [];
     private readonly HashSet<TreePath> _reused = [];
 
-    // The entries that need no deletion, and the directories that contain delayed ones.
+    // The entries that need no deletion.
     private readonly HashSet<TreePath> _handled = [];
-    private readonly HashSet<TreePath> _aboveDelayed = [];
 
     /// <param name="context">The directories.</param>
     /// <param name="draft">The next state of the tree.</param>
@@ -47,7 +45,7 @@ internal sealed class TrashPlan
             [.. from node in draft.Top.Walk() where node.File is not null select inodes.Find(node.Status.Inode)]
         );
         bool isUndecided = trash.IsUndecided;
-        (_keepsEntries, _delays) = (isUndecided || !wasRefused, context.HasOldMembers());
+        _keepsEntries = isUndecided || !wasRefused;
         Layout = new TrashLayout(_tree, isUndecided);
     }
 
@@ -64,9 +62,6 @@ internal sealed class TrashPlan
 
     /// <summary>The deletions, which follow the moves to <see cref="Trash.Ambiguous"/> in this list.</summary>
     internal List<PlannedOperation> Deletions { get; } = [];
-
-    /// <summary>The missing paths that stay in their roots (<see cref="SyncContext.HasOldMembers"/>).</summary>
-    internal List<TreePath> Delayed { get; } = [];
 
     /// <summary>The number of removed entries that stay in the tree.</summary>
     internal int KeptEntries { get; private set; }
@@ -98,18 +93,13 @@ internal sealed class TrashPlan
     {
         List<Kept> trashed = [];
         List<(Kept Entry, List<PlannedOperation> Operations)> ambiguous = [];
-        foreach ((TreePath path, TreeEntry entry, DraftNode node, bool isOverwritten) in removed)
+        foreach ((TreePath path, TreeEntry entry, bool isOverwritten) in removed)
         {
             (List<Kept> kept, List<Kept> doubted) = ([], []);
             Collect(path, entry, Remover.Outside, kept, doubted);
             ambiguous.AddRange(doubted.Select(each => (each, isOverwritten ? Displacements : Deletions)));
             KeptEntries += kept.Sum(static each => each.Count ?? 0);
             MustMoveFirst |= isOverwritten && kept.Count + doubted.Count > 0;
-            if (_delays && node.Status.Kind == LocalKind.Missing && kept.RemoveAll(TryDelay) > 0)
-            {
-                Delayed.Add(node.Path);
-            }
-
             trashed.AddRange(kept);
         }
 
@@ -134,10 +124,11 @@ internal sealed class TrashPlan
         }
 
         ambiguous.ForEach(each => PlanAmbiguous(each.Entry, each.Operations));
-        foreach (RemovedEntry each in removed.Where(static each => !each.IsOverwritten))
-        {
-            PlanDeletion(each.Path);
-        }
+        Deletions.AddRange(
+            from each in removed
+            where !each.IsOverwritten && !_handled.Contains(each.Path)
+            select new PlannedOperation(each.Path, batch => batch.TryAddDelete(each.Path))
+        );
     }
 
     // Finds what must be kept of an entry. A directory moves together with its contents if they all share its fate.
@@ -244,7 +235,7 @@ internal sealed class TrashPlan
             { Remover: { } remover } => remover,
             { IsRenamed: true } when !isDirectory => fate.FindFileRemover(HasFile),
             { IsRenamed: true } => _tracker.IsIgnored(last, isDirectory) ? Remover.Application : Remover.Outside,
-            _ => ofParent == Remover.Application || _trash.IsReleased(path) ? Remover.Application : Remover.Outside,
+            _ => ofParent == Remover.Application ? Remover.Application : Remover.Outside,
         };
 
     private bool HasFile(TreePath path) =>
@@ -281,26 +272,6 @@ internal sealed class TrashPlan
         FindNode(path) is { } node ? node.Origin
         : FindOrigin(path.Parent)?.Child(path.Name.Span) is { } origin && _draft.FindByOrigin(origin) is null ? origin
         : null;
-
-    private bool TryDelay(Kept kept)
-    {
-        if (kept.Last != _draft.Locate(kept.Path) || IsNameReused(kept.Last, kept.IsDirectory))
-        {
-            return false;
-        }
-
-        if (kept.Count is not null)
-        {
-            _handled.Add(kept.Path);
-        }
-
-        for (TreePath above = kept.Path; _aboveDelayed.Add(above); )
-        {
-            above = above.Parent;
-        }
-
-        return true;
-    }
 
     // Applies the application's deletions and all renames to the trash.
     private void Follow(DraftNode[] moved)
@@ -390,25 +361,6 @@ internal sealed class TrashPlan
         }
     }
 
-    private void PlanDeletion(TreePath path)
-    {
-        if (_handled.Contains(path))
-        {
-            return;
-        }
-
-        if (!_aboveDelayed.Contains(path))
-        {
-            Deletions.Add(new(path, batch => batch.TryAddDelete(path)));
-            return;
-        }
-
-        foreach ((TreePath child, _) in ListRemaining(path))
-        {
-            PlanDeletion(child);
-        }
-    }
-
     // Returns the last path that a directory had. The draft doesn't move one that is gone or mostly emptied.
     private TreePath Locate(TreePath directory) =>
         NameHistory.Trace(directory, each =>
@@ -433,5 +385,5 @@ internal sealed class TrashPlan
     private readonly record struct Kept(TreePath Path, TreePath Last, bool IsDirectory, int? Count);
 }
 
-/// <summary>An entry of the tree, the node in its place, and whether that node's operation replaces it.</summary>
-internal readonly record struct RemovedEntry(TreePath Path, TreeEntry Entry, DraftNode Node, bool IsOverwritten);
+/// <summary>An entry of the tree, and whether the operation of the node in its place replaces it.</summary>
+internal readonly record struct RemovedEntry(TreePath Path, TreeEntry Entry, bool IsOverwritten);

@@ -38,9 +38,6 @@ internal sealed class TreeReplica : IPageReplica
     // Whether the next commit is the first of a state that was migrated or restored.
     private bool _isReplaced;
 
-    // The rows of the replica that this one was migrated from, until they are committed.
-    private IReadOnlyList<StateRow>? _inheritedRows;
-
     /// <summary>Recovers the store in a group's directory, or creates one without a state.</summary>
     /// <param name="disk">The disk, rooted at the group's directory.</param>
     /// <param name="options">The options.</param>
@@ -129,17 +126,24 @@ internal sealed class TreeReplica : IPageReplica
         return [.. _store.Rows.Select(static row => new StateRow(row.Key, row.Value))];
     }
 
+    /// <summary>Creates an empty tree in this replica, which must have no state. The next commit is durable.</summary>
+    /// <param name="run">The latest run.</param>
+    /// <param name="index">The log index of the switch.</param>
+    internal void Create(LastRun run, LogIndex index)
+    {
+        Begin(TreeState.Create(_store, run));
+        (Current.State.Index, _isReplaced) = (index.Value, true);
+    }
+
     /// <summary>
     /// Copies a state under rules 1 into this replica, which must have none. The next commit is durable.
     /// </summary>
     /// <param name="image">The databases and their incomplete transactions.</param>
-    /// <param name="rows">The node's rows in that state.</param>
     /// <param name="index">The log index of the switch.</param>
-    internal async ValueTask MigrateAsync(PageImage image, IReadOnlyList<StateRow> rows, LogIndex index)
+    internal async ValueTask MigrateAsync(PageImage image, LogIndex index)
     {
-        Begin(TreeState.Create(_store, image.Run));
+        Create(image.Run, index);
         TreeState state = Current.State;
-        (state.Index, _inheritedRows, _isReplaced) = (index.Value, rows, true);
         Dictionary<int, StagedFile> files = [];
         try
         {
@@ -234,8 +238,6 @@ internal sealed class TreeReplica : IPageReplica
     public void Commit(StateCommit commit)
     {
         TreeState state = Current.State;
-        IEnumerable<StateRow> rows =
-            _inheritedRows is { } inherited && !commit.ReplacesRows ? inherited.Concat(commit.Rows) : commit.Rows;
         if (_isReplaced)
         {
             state.MarkLoaded(commit.Applied.Index.Value);
@@ -244,10 +246,10 @@ internal sealed class TreeReplica : IPageReplica
         _store.Commit(
             commit.Applied.Index,
             state.PrepareCommit(),
-            [.. rows.Select(static row => new StoreRow(row.Key, row.Value))],
+            [.. commit.Rows.Select(static row => new StoreRow(row.Key, row.Value))],
             commit.ReplacesRows
         );
-        (_inheritedRows, _isReplaced, _needsCommit, Current.Transactions.Deferred) = (null, false, false, null);
+        (_isReplaced, _needsCommit, Current.Transactions.Deferred) = (false, false, null);
         Publish();
     }
 

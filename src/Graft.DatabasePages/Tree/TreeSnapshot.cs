@@ -7,7 +7,7 @@ namespace Graft.DatabasePages;
 /// <param name="pin">The version, which is released with this object.</param>
 internal sealed class TreeSnapshot(PagePin pin) : IStateImage
 {
-    /// <summary>"GPG2". Releases before 0.3.0 refuse a snapshot with this magic number.</summary>
+    /// <summary>"GPG2".</summary>
     internal const uint Magic = 0x32475047;
 
     private const int RunBytesMax = 256 << 10;

@@ -41,14 +41,6 @@ internal sealed class RestoreApi(
             string? database = exchange.Parameters.Has("database")
                 ? Choose(exchange.Parameters.Find("database"))
                 : null;
-            if (database is null && data.Machine.Rules < 2)
-            {
-                throw new RequestRefusedException(
-                    "restoring several databases or files at once requires version 0.3.0 on all nodes; upgrade them, "
-                        + "or restore one database at a time"
-                );
-            }
-
             await ReceiveAsync(exchange, path = server.NewUpload());
             await (
                 database is null ? RestoreRootsAsync(exchange, path) : RestoreDatabaseAsync(exchange, path, database)
@@ -163,7 +155,7 @@ internal sealed class RestoreApi(
         await using FileStream bundle = File.OpenRead(path);
         ExcludePatterns excludes = ExcludePatterns.Parse(options.Excludes);
 
-        // During a rolling upgrade, a node of release 0.4.0 includes the trash in its backups.
+        // A backup that release 0.4.0 wrote during a rolling upgrade may include the trash.
         IEnumerable<TreeItem> items = TreeBundle
             .Read(bundle)
             .Where(item => item.Path.Root != TreePath.Trash && !IsExcluded(item, excludes));

@@ -25,9 +25,6 @@ internal sealed class ExecRouter(
     // How long a standby keeps asking a leader that is only slow.
     private static readonly TimeSpan LeaderWaitMax = TimeSpan.FromSeconds(10);
 
-    // A client before version 0.3.0 never responds to an offer.
-    private static readonly TimeSpan AnswerMax = TimeSpan.FromSeconds(10);
-
     /// <summary>Serves a connection until the command has an outcome.</summary>
     internal async Task ServeAsync(Socket caller, CancellationToken cancellation)
     {
@@ -82,13 +79,8 @@ internal sealed class ExecRouter(
     private static async Task<bool> OfferRepairAsync(Socket caller, CancellationToken cancellation)
     {
         caller.Send([(byte)ExecOutcome.Offered]);
-        for (TimeSpan waited = default; !caller.Poll(TimeSpan.Zero, SelectMode.SelectRead); waited += PollInterval / 10)
+        while (!caller.Poll(TimeSpan.Zero, SelectMode.SelectRead))
         {
-            if (waited > AnswerMax)
-            {
-                throw new IOException("The application is down, and this graft command is too old to repair it.");
-            }
-
             await Task.Delay(PollInterval / 10, cancellation);
         }
 

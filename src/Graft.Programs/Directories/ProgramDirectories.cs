@@ -79,16 +79,12 @@ internal sealed class ProgramDirectories : IDisposable
         )
         {
             DeleteFormerDatabase = path => DeleteFormerDatabase?.Invoke(path.ToString()),
-            HasOldMembers = () => HasOldMembers(),
         };
         _mirror = new TreeMirror(_context);
     }
 
     /// <inheritdoc cref="SyncContext.DeleteFormerDatabase"/>
     internal Action<string>? DeleteFormerDatabase { get; set; }
-
-    /// <inheritdoc cref="SyncContext.HasOldMembers"/>
-    internal Func<bool> HasOldMembers { get; init; } = static () => false;
 
     /// <summary>Returns whether the local file of a database in the tree continues the replicated version.</summary>
     internal Func<string, bool> IsNewerDatabase { get; set; } = static _ => false;

@@ -73,16 +73,11 @@ internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports
             rate.MinDataRate = null;
         }
 
-        bool isFramed = exchange.Request.Headers.ContainsKey(MachineDialer.FramedOutput);
-        if (isFramed)
-        {
-            exchange.Response.Headers[MachineDialer.FramedOutput] = "true";
-        }
-
+        exchange.Response.Headers[MachineDialer.FramedOutput] = "true";
         Stream upgraded = await upgrade.UpgradeAsync();
         try
         {
-            await JoinAsync(upgraded, isFramed, program, exchange.Aborted);
+            await JoinAsync(upgraded, program, exchange.Aborted);
         }
         catch (Exception exception)
             when (exception is IOException or ObjectDisposedException or OperationCanceledException)
@@ -93,18 +88,15 @@ internal sealed class AppTunnelEndpoint(AppLocator locator, FrozenSet<int> ports
     }
 
     // Copies in both directions until the application's output ends.
-    private static async Task JoinAsync(Stream caller, bool isFramed, ProgramStream program, CancellationToken aborted)
+    private static async Task JoinAsync(Stream caller, ProgramStream program, CancellationToken aborted)
     {
-        await using var chunks = new ChunkedStream(caller) { ReadsChunks = true };
+        await using var chunks = new ChunkedStream(caller);
         using var finished = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         Task sending = ForwardInputAsync();
         try
         {
-            await program.CopyToAsync(isFramed ? chunks : caller, finished.Token);
-            if (isFramed)
-            {
-                await chunks.EndAsync();
-            }
+            await program.CopyToAsync(chunks, finished.Token);
+            await chunks.EndAsync();
         }
         finally
         {

@@ -4,8 +4,8 @@ using System.Buffers.Binary;
 namespace Graft.Programs;
 
 /// <summary>
-/// A connection to the application through another node. Writes are sent in chunks, so that the end of input can be
-/// signaled while the application is still responding. TLS and HTTP offer no half-close.
+/// A connection to the application through another node. Both directions are sent in chunks, because TLS and HTTP offer
+/// no half-close, and a crash of the other node must not look like the end of the application's output.
 /// </summary>
 /// <remarks>
 /// A chunk is a 32-bit unsigned little-endian length followed by that many bytes. An empty chunk marks the end.
@@ -22,14 +22,28 @@ internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null
     private bool _hasOutput;
     private bool _hasEnded;
 
-    /// <summary>
-    /// Whether the other node also sends chunks. Without them, an abort or a crash of that node can look like the end
-    /// of the application's output.
-    /// </summary>
-    internal bool ReadsChunks { get; init; }
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        if (_unread == 0 && !_hasEnded)
+        {
+            int length = await Inner.ReadAtLeastAsync(_head, HeadBytes, throwOnEndOfStream: false, cancellationToken);
+            _unread =
+                length == HeadBytes
+                    ? BinaryPrimitives.ReadUInt32LittleEndian(_head)
+                    : throw new TunnelAbortedException(_hasOutput);
+            _hasEnded = _unread == 0;
+        }
 
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        ReadsChunks ? ReadChunkAsync(buffer, cancellationToken) : Inner.ReadAsync(buffer, cancellationToken);
+        if (_hasEnded)
+        {
+            return 0;
+        }
+
+        int count = await Inner.ReadAsync(buffer[..(int)Math.Min(buffer.Length, _unread)], cancellationToken);
+        _unread -= (uint)count;
+        _hasOutput |= count > 0;
+        return count > 0 || buffer.IsEmpty ? count : throw new TunnelAbortedException(_hasOutput);
+    }
 
     public override async ValueTask WriteAsync(
         ReadOnlyMemory<byte> buffer,
@@ -54,29 +68,6 @@ internal sealed class ChunkedStream(Stream connection, IDisposable? owner = null
         {
             owner?.Dispose();
         }
-    }
-
-    private async ValueTask<int> ReadChunkAsync(Memory<byte> buffer, CancellationToken cancellation)
-    {
-        if (_unread == 0 && !_hasEnded)
-        {
-            int length = await Inner.ReadAtLeastAsync(_head, HeadBytes, throwOnEndOfStream: false, cancellation);
-            _unread =
-                length == HeadBytes
-                    ? BinaryPrimitives.ReadUInt32LittleEndian(_head)
-                    : throw new TunnelAbortedException(_hasOutput);
-            _hasEnded = _unread == 0;
-        }
-
-        if (_hasEnded)
-        {
-            return 0;
-        }
-
-        int count = await Inner.ReadAsync(buffer[..(int)Math.Min(buffer.Length, _unread)], cancellation);
-        _unread -= (uint)count;
-        _hasOutput |= count > 0;
-        return count > 0 || buffer.IsEmpty ? count : throw new TunnelAbortedException(_hasOutput);
     }
 
     // Send header and data in one write, because each write may become a TLS record and a packet.

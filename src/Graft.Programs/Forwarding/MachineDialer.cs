@@ -20,7 +20,7 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
     /// <summary>The query parameter for <see cref="AppTarget.WaitsForFiles"/>.</summary>
     internal const string WaitForFiles = "wait_for_files";
 
-    /// <summary>The header that requests and confirms <see cref="ChunkedStream.ReadsChunks"/>.</summary>
+    /// <summary>The header that release 0.6.0 needs in the request and the response to use chunks.</summary>
     internal const string FramedOutput = "Graft-Framed-Output";
 
     private const int ReasonCharactersMax = 500;
@@ -67,10 +67,7 @@ internal sealed class MachineDialer(INetwork network, Func<Credential?> secret) 
             HttpResponseMessage response = await _http.SendAsync(request, cancellation);
             if (response.StatusCode == HttpStatusCode.SwitchingProtocols)
             {
-                var chunked = new ChunkedStream(await response.Content.ReadAsStreamAsync(cancellation), response)
-                {
-                    ReadsChunks = response.Headers.Contains(FramedOutput),
-                };
+                var chunked = new ChunkedStream(await response.Content.ReadAsStreamAsync(cancellation), response);
                 return new ProgramStream(chunked, chunked.EndAsync);
             }
 

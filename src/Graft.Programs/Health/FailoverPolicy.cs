@@ -41,11 +41,7 @@ internal sealed class FailoverPolicy(TimeProvider time)
             return (null, Doubled(FirstRestartDelay, failures - 1));
         }
 
-        // Nodes before version 0.3.0 never pass a failing application on, so they come last among equals.
-        (NodeId target, NodeVitals vitals) = candidates
-            .OrderByDescending(each => SinceLastAttempt(each.Node, each.Vitals))
-            .ThenBy(static each => each.Vitals.ProgramState is null)
-            .First();
+        (NodeId target, NodeVitals vitals) = candidates.MaxBy(each => SinceLastAttempt(each.Node, each.Vitals));
         bool isUntried = SinceLastAttempt(target, vitals) == TimeSpan.MaxValue;
         _chosenAt[target] = time.GetTimestamp();
         return (target, isUntried ? TimeSpan.Zero : Doubled(FirstRotationDelay, failures - AttemptsPerMachine));

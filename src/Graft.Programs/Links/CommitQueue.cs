@@ -245,12 +245,11 @@ internal sealed class CommitQueue(
         return true;
     }
 
-    // A new database's entry exists only after its first commit, and rules 1 store no attributes.
+    // A new database's entry exists only after its first commit.
     private async ValueTask<bool> SendOwnershipAsync()
     {
         if (
             _ownership is not { } local
-            || databases.Machine.Rules < 2
             || !databases.Machine.Tree.TryFind(_path, out TreeEntry entry)
             || entry.Kind != TreeEntryKind.Database
         )

@@ -81,8 +81,6 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
 
     internal void ReportMajority(bool hasMajority) => Send(NodeMessage.Majority, 0, hasMajority);
 
-    internal void ReportRules(int rules) => Send(NodeMessage.Rules, (ulong)rules, isYes: false);
-
     /// <summary>Passes a <c>graft exec</c> connection to the supervisor, which takes over from then on.</summary>
     internal void Execute(Socket caller) => Send(NodeMessage.Execute, 0, isYes: true, [(int)caller.Handle]);
 

@@ -6,12 +6,11 @@ namespace Graft.Programs;
 /// <summary>Checks the supervisor, which is of another release if the executable was replaced under the node.</summary>
 internal static class SupervisorVersion
 {
-    internal const int Protocol = 2;
-
     /// <summary>Returns null, or why the node can't work with this supervisor.</summary>
     internal static string? FindProblem(MessageHeader hello, ReadOnlySpan<byte> body, bool hasDirectories) =>
-        BinaryPrimitives.ReadInt32LittleEndian(body) is not Protocol and int version
-            ? $"The supervisor uses protocol version {version}, but this node requires version {Protocol}."
+        BinaryPrimitives.ReadInt32LittleEndian(body) is not MessageHeader.Protocol and int version
+            ? $"The supervisor uses protocol version {version}, but this node requires version "
+                + $"{MessageHeader.Protocol}."
         // Without the targets and failures of renames, the node can't determine whose deletions to undo.
         : hasDirectories && hello.Flags != MessageHeader.Yes
             ? "The application can't start with --files, because the installed graft executable is older than this "

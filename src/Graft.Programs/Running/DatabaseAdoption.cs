@@ -33,10 +33,7 @@ internal static class DatabaseAdoption
                 );
             }
 
-            if (!machine.IsOldVersion)
-            {
-                RequireNamed(database, machine, isDirectory);
-            }
+            RequireNamed(database, machine, isDirectory);
 
             // A package may have put a few files into the directory on every machine, so look for the one in use.
             if (isDirectory ? machine.HasDatabaseIn(database) : machine.Has(database))
@@ -120,8 +117,7 @@ internal static class DatabaseAdoption
         {
             throw new IOException(
                 $"Waiting for {machine.Address}, which may have the new {Kind(isDirectory)} {database}. "
-                    + (machine.IsOldVersion ? "Upgrade Graft and restart" : "Restart")
-                    + $" graft run on that machine with {Option(isDirectory)} for {database}."
+                    + $"Restart graft run on that machine with {Option(isDirectory)} for {database}."
             );
         }
     }

@@ -12,9 +12,6 @@ internal sealed record MachineFiles(string Address, NodeId Node, NodeVitals? Vit
     /// <summary>Whether the machine has responded and is ready to run the application.</summary>
     internal bool HasResponded => Vitals?.HasProgramFile is not null;
 
-    /// <summary>Whether the machine runs version 0.2.0, which reports only whether any database file exists.</summary>
-    internal bool IsOldVersion => HasResponded && Vitals!.ProgramDatabases.Length + Vitals.ProgramRoots.Length == 0;
-
     internal long LastRun => Vitals?.ProgramLastRun ?? 0;
 
     /// <summary>
@@ -43,7 +40,7 @@ internal sealed record MachineFiles(string Address, NodeId Node, NodeVitals? Vit
     internal bool Names(string database) => Reports('+', database) || Reports('-', database);
 
     /// <summary>Whether the machine has a non-empty file or directory with this name.</summary>
-    internal bool Has(string database) => IsOldVersion ? Vitals!.HasProgramFile == true : Reports('+', database);
+    internal bool Has(string database) => Reports('+', database);
 
     private bool Reports(char state, string database) =>
         Vitals is { } vitals

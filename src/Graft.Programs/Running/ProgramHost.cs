@@ -43,8 +43,8 @@ internal sealed class ProgramHost(
 
     internal ProgramRunner Runner => runner;
 
-    /// <summary>Called each time this node becomes the leader, before it starts any run.</summary>
-    internal Func<CancellationToken, Task>? Preparing { get; init; }
+    /// <summary>Called each time this node becomes the leader, before it starts any run. Throws to wait.</summary>
+    internal required Func<CancellationToken, Task> Preparing { get; init; }
 
     /// <summary>Runs the application whenever this node is the leader, until stopped.</summary>
     /// <param name="stop">Stops the application and this loop.</param>
@@ -123,7 +123,7 @@ internal sealed class ProgramHost(
             Task members = node.Members.FollowAsync(pages.Id, ended.Token);
             try
             {
-                await (Preparing?.Invoke(ended.Token) ?? Task.CompletedTask);
+                await Preparing(ended.Token);
                 await LeadAsync(leading, stop);
             }
             finally

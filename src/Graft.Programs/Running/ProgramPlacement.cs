@@ -31,9 +31,6 @@ internal sealed class ProgramPlacement(
         .. options.Databases.Where(static each => TreePath.Of(each.Name).IsRoot),
     ];
 
-    /// <summary>Returns what the switch to the tree is waiting for, or an empty string.</summary>
-    internal Func<string>? DescribeUpgrade { get; init; }
-
     /// <summary>Whether the default group's leader is another node that can run the application.</summary>
     /// <remarks>A node started with <c>graft start</c> can't, and is not a voter in the page group.</remarks>
     internal bool IsLedElsewhere() => _main.Leader is { } leader && leader != node.Id && pages.Members.IsVoter(leader);
@@ -101,13 +98,6 @@ internal sealed class ProgramPlacement(
         (string[] databases, string[] roots, long lastRun, PageStateMachine replica) = await ReadCatalogAsync(
             cancellation
         );
-        if (options.Roots.Count > 0 && replica.Rules < PageStateMachine.RulesMax)
-        {
-            throw new IOException(
-                "--files requires all nodes to be running version 0.3.0 or later. Finish the upgrade, or start this "
-                    + $"node without --files until then. {DescribeUpgrade?.Invoke()}".TrimEnd()
-            );
-        }
 
         // A database that leaves a directory is replicated already, under its path in that directory.
         TreePath[] leaving = [.. DatabaseMoves.FindLeaving(replica.Tree, options).Select(static move => move.To)];

@@ -138,12 +138,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             Link.Stop(_options.Stop.KillMax);
             overdue.CancelAfter(_options.Stop.KillMax + ExitMax);
         });
-        Task background = Task.WhenAll(
-            KeepLeaseAsync(),
-            EndWithLeaseAsync(),
-            ReportSwitchAsync(),
-            KillAfterStopTimeoutAsync(overdue, stop)
-        );
+        Task background = Task.WhenAll(KeepLeaseAsync(), EndWithLeaseAsync(), KillAfterStopTimeoutAsync(overdue, stop));
         int? exitCode = null;
         try
         {
@@ -222,6 +217,8 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             using var listener = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
             listener.Bind(new UnixDomainSocketEndPoint(path));
             listener.Listen();
+
+            // After a package rollback, this starts the supervisor of release 0.6.0, which needs all of these options.
             string[] arguments =
             [
                 .. _options.Supervisor.Skip(1),
@@ -232,7 +229,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                 "--home",
                 _options.Home,
                 "--protocol",
-                $"{SupervisorVersion.Protocol}",
+                $"{MessageHeader.Protocol}",
                 "--rules",
                 $"{Databases.Machine.Rules}",
                 .. Databases.Rebuilt.SelectMany(static file => (string[])["--replicated", file]),
@@ -448,17 +445,10 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         }
     }
 
-    // In an upgraded cluster, the switch to the tree can happen during a run.
-    private async Task ReportSwitchAsync()
-    {
-        await Databases.Machine.WaitForTreeAsync(_ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Link.ReportRules(Databases.Machine.Rules);
-    }
-
     // No other leader can be elected within an election timeout after a quorum has responded. By then the lease has
     // expired on the supervisor's clock, and the supervisor has killed the application. A leader elected in another way
     // waits explicitly (ProgramRunner.EndLastRunAsync). A renewal must not wait for the state machine, which can take
-    // longer than a lease to apply a large transaction or the switch to the tree.
+    // longer than a lease to apply a large transaction.
     private async Task KeepLeaseAsync()
     {
         // The first lease starts the application.

@@ -301,7 +301,7 @@ internal sealed class FileApi(
         if (application is not null)
         {
             throw new RequestRefusedException(
-                "can't load a database while graft run manages it. Use graft restore FILE of version 0.3.0 or later, "
+                "can't load a database while graft run manages it. Use graft restore FILE, "
                     + "or run the SQL with graft exec: graft exec -- sqlite3 DATABASE '.read FILE'"
             );
         }

@@ -128,6 +128,14 @@ internal static class ApplicationRules
             ),
             ProgramState.Starting when verdict.Active is not { ProgramFailures: > 0 } => routine,
             ProgramState.Maintenance => routine,
+
+            // A waiting node's first note is what it waits for.
+            ProgramState.Waiting when verdict.Active is { ProgramNotes: { Length: > 0 } notes } => Application.Failing(
+                reason
+            ) with
+            {
+                Summary = $"{active}: {notes.Split('\n')[0].TrimEnd('.')}",
+            },
             ProgramState.Standby when facts.Members.Any(static member => member is { IsUp: true, Vitals: null }) =>
                 Application.Unknown($"{reason} that sent a report"),
             _ => Application.Failing(reason),

@@ -76,7 +76,6 @@ internal sealed class ApplicationServer : IAsyncDisposable, IProgramMaintenance
         GraftGroup pages = await node._server.Node.CreateGroupAsync(ProgramNode.Pages, cancellation: Token);
         await pages.LeadAsync(Token);
         await new PageLog(new GroupPageWriter(pages), TimeProvider.System).SwitchAsync(Token);
-        await node._machine.WaitForTreeAsync(Token);
         node._pages = pages;
         return node;
 

@@ -100,20 +100,15 @@ public sealed partial class DirectorySyncTests
     }
 
     [Theory]
-    [InlineData("rmdir", false, false)]
-    [InlineData("rmdir", false, true)]
-    [InlineData("rmdir", true, false)]
-    [InlineData("rmdir", true, true)]
-    [InlineData("move out", false, false)]
-    [InlineData("move out", false, true)]
-    [InlineData("move out", true, false)]
+    [InlineData("rmdir", false)]
+    [InlineData("rmdir", true)]
+    [InlineData("move out", false)]
+    [InlineData("move out", true)]
     public async Task The_hidden_removal_of_a_directory_explains_no_earlier_deletion_inside_it(
         string call,
-        bool isPublished,
-        bool hasOldMembers
+        bool isPublished
     )
     {
-        _hasOldMembers = hasOldMembers;
         (ModelInode directory, ModelInode excluded) = (AddDirectory("d"), AddDirectory("cache"));
         (ModelInode outside, ModelInode own) = (Write(directory, [1], "outside"), Write(directory, [1], "own"));
         await CommitAsync();
@@ -257,12 +252,9 @@ public sealed partial class DirectorySyncTests
         Assert.False(_sync.Trash.Exists);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task The_end_of_an_earlier_outside_deletion_leaves_a_hidden_one_restorable(bool hasOldMembers)
+    [Fact]
+    public async Task The_end_of_an_earlier_outside_deletion_leaves_a_hidden_one_restorable()
     {
-        _hasOldMembers = hasOldMembers;
         (ModelInode outside, ModelInode hidden) = (Write(_files.Root, [1], "a"), Write(_files.Root, [1], "b"));
         await CommitAsync();
         _files.Delete(outside);

@@ -29,12 +29,9 @@ public sealed partial class DirectorySyncTests
         Assert.Equal("r/a=1", await UndoWipeAsync());
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_lost_directory_returns_without_a_name_that_the_application_has_deleted(bool hasOldMembers)
+    [Fact]
+    public async Task A_lost_directory_returns_without_a_name_that_the_application_has_deleted()
     {
-        _hasOldMembers = hasOldMembers;
         ModelInode directory = AddDirectory("d");
         ModelInode file = Write(directory, [1], "a");
         await CommitAsync();

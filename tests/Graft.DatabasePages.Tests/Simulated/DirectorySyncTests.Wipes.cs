@@ -109,36 +109,10 @@ public sealed partial class DirectorySyncTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task With_an_old_member_outside_deletions_stay_in_their_root_until_they_are_final(bool stops)
-    {
-        _hasOldMembers = true;
-        ModelInode directory = AddDirectory("d");
-        (ModelInode own, ModelInode file) = (Write(directory, [1], "own"), Write(directory, [1]));
-        await CommitAsync();
-
-        Delete(own);
-        _files.Delete(file);
-        await CommitAsync();
-        _files.Delete(directory);
-        await CommitAsync();
-        await PassTimeAsync(9);
-        Assert.Equal(["r/d", "r/d/file"], ListTree());
-        Assert.Equal((true, false), (_sync.MayBecomeWiped(), _sync.Trash.Exists));
-        _clock.Advance(TimeSpan.FromSeconds(1));
-        await (stops ? _sync.EndAsync(mayFlush: true, CancellationToken.None) : PassTimeAsync(0));
-        await (stops ? Task.CompletedTask : PassTimeAsync(1));
-
-        Assert.Empty(await RestoreTrashAsync());
-    }
-
-    [Theory]
     [MemberData(nameof(WipeSeeds))]
     public async Task A_restoration_has_every_published_file_that_the_application_did_not_delete(int seed)
     {
         var random = new SeededRandom((ulong)seed);
-        _hasOldMembers = seed % 4 == 3;
         HashSet<byte> expected = [];
         List<string> steps = [];
         for (byte step = 1; step < 120; step++)

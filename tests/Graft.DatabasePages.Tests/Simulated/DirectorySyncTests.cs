@@ -18,7 +18,6 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
     private PageRun _run = null!;
     private DirectorySync _sync = null!;
     private ModelSupervisor _supervisor = null!;
-    private bool _hasOldMembers;
 
     public async ValueTask InitializeAsync()
     {
@@ -35,7 +34,6 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         {
             SmallFileBytes = Small,
             HintsMax = HintsMax,
-            HasOldMembers = () => _hasOldMembers,
             Limits = new TreeLimits { EntriesMax = EntriesMax },
         };
         _run = await _log.BeginRunAsync();

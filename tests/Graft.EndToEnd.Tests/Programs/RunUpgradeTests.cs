@@ -5,19 +5,15 @@ using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests.Programs;
 
-/// <summary>Upgrades three machines that run an application from a released version, one at a time.</summary>
+/// <summary>Upgrades three machines from the latest release, one at a time, while their application writes.</summary>
 [Trait("Tier", "All")]
 [Trait("Job", "Packages")]
 public sealed class RunUpgradeTests : IAsyncDisposable
 {
-    // Release 0.2.0, whose databases the upgrade converts to another storage format.
-    private const string BeforeTrees = "782ee02e";
-    private const string Lost = "confirmed rows or uploads are missing";
-
-    // Inserts consecutive rows, and appends one byte to a file outside the machines for each confirmed commit. With
-    // a directory as its argument, it stores an upload there before each row.
-    private const string Application = $"""
-        import os, pathlib, sqlite3, sys, time
+    // Inserts consecutive rows, and appends one byte to a file outside the machines for each confirmed commit. It
+    // stores an upload before each row, and checks all rows and uploads at each start.
+    private const string Application = """
+        import os, pathlib, sqlite3, time
         db = sqlite3.connect('app.db', isolation_level=None)
         db.execute('PRAGMA journal_mode=WAL')
         db.execute('CREATE TABLE IF NOT EXISTS t(id INTEGER PRIMARY KEY, text)')
@@ -25,14 +21,13 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         rows, = db.execute('SELECT count(*) FROM t').fetchone()
         if rows < os.path.getsize('../confirmed') or db.execute('PRAGMA integrity_check').fetchone() != ('ok',):
             open('../lost', 'w').close()
-        directories = [pathlib.Path(name) for name in sys.argv[1:]]
-        for upload in (directory / str(row) for directory in directories for row in range(rows)):
+        directory = pathlib.Path('media')
+        for upload in (directory / str(row) for row in range(rows)):
             if not upload.exists() or upload.read_text() != upload.name * 1000:
                 open('../lost', 'w').close()
         while True:
-            for directory in directories:
-                directory.mkdir(exist_ok=True)
-                (directory / str(rows)).write_text(str(rows) * 1000)
+            directory.mkdir(exist_ok=True)
+            (directory / str(rows)).write_text(str(rows) * 1000)
             rows += 1
             db.execute('INSERT INTO t(text) VALUES (hex(randomblob(500)))')
             confirmed.write(b'.')
@@ -42,7 +37,6 @@ public sealed class RunUpgradeTests : IAsyncDisposable
     private readonly GraftNodes _directory = new();
     private readonly string[] _nodes = [.. Enumerable.Range(0, 3).Select(static _ => $"{FreePorts.Reserve()}")];
     private readonly ProgramMachine?[] _machines = new ProgramMachine?[3];
-    private string[] _uploads = [];
 
     private long Confirmed => new FileInfo(_directory.PathOf("confirmed")) is { Exists: true } file ? file.Length : 0;
 
@@ -57,77 +51,28 @@ public sealed class RunUpgradeTests : IAsyncDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Long")]
-    [Trait("Needs", "released-cli-782ee02e")]
-    public async Task No_commit_is_lost_and_a_downgrade_works_until_the_last_machine_is_upgraded()
-    {
-        Prerequisite.RequireLinuxX64();
-        Prerequisite.RequireProgram("python3");
-        string old = Prepared.PathOf($"released-cli-{BeforeTrees}");
-        string current = GraftCommand.Program;
-        await StartClusterAsync(old);
-
-        // Each machine is down while the other two commit, so each restarted machine has to catch up and vote.
-        (int, string)[] steps = [(0, current), (1, current), (0, old), (2, current), (0, current)];
-        foreach ((int at, string program) in steps)
-        {
-            await ReplaceAsync(at, program, whileDown: () => Assert.DoesNotContain([0, 1, 2], HasSwitched));
-        }
-
-        await UntilAsync(() => Array.TrueForAll([0, 1, 2], HasSwitched));
-        await ReplaceAsync(2, old);
-
-        // The old release must halt at the switch, instead of ignoring it and continuing with stale databases.
-        await UntilAsync(() => _machines[2]!.Said.Contains("was written by a newer program", StringComparison.Ordinal));
-        await ReplaceAsync(2, current);
-        await ReplaceAsync(0, current);
-        await ReplaceAsync(1, current);
-        Assert.False(File.Exists(_directory.PathOf("lost")), Lost);
-    }
-
-    [Fact]
     [Trait("Needs", "released-cli")]
-    public Task No_commit_or_upload_is_lost_in_an_upgrade_from_the_latest_release() =>
-        UpgradeWithUploadsAsync(Settings.ReleasedCommit);
-
-    [Fact]
-    [Trait("Tier", "Long")]
-    [Trait("Needs", "released-cli-ac1acd65")]
-    public Task No_commit_or_upload_is_lost_in_an_upgrade_from_release_0_3_0() => UpgradeWithUploadsAsync("ac1acd65");
-
-    private async Task UpgradeWithUploadsAsync(string commit)
+    public async Task No_commit_or_upload_is_lost_in_a_rollback_or_in_a_rolling_upgrade()
     {
         Prerequisite.RequireLinuxX64();
         Prerequisite.RequireProgram("python3");
-        string old = Prepared.PathOf($"released-cli-{commit}");
+        string old = Prepared.PathOf($"released-cli-{Settings.ReleasedCommit}");
         string current = GraftCommand.Program;
-        _uploads = ["media"];
         await StartClusterAsync(old);
 
-        // The last three steps kill every machine, so the application checks the data again after the upgrade.
-        (int, string)[] steps =
-        [
-            (0, current),
-            (1, current),
-            (0, old),
-            (2, current),
-            (0, current),
-            (1, current),
-            (2, current),
-            (0, current),
-        ];
-        foreach ((int at, string program) in steps)
+        // The other two machines must commit while one is down. So the application runs on the new release in the third
+        // step, and on the old one again in the fifth.
+        (int, string)[] rollback = [(0, current), (1, current), (2, old), (0, old), (1, old)];
+
+        // The second round kills every machine, so the application checks the data again after the upgrade.
+        (int, string)[] upgrade = [(0, current), (1, current), (2, current)];
+        foreach ((int at, string program) in rollback.Concat(upgrade).Concat(upgrade))
         {
             await ReplaceAsync(at, program);
         }
 
-        Assert.False(File.Exists(_directory.PathOf("lost")), Lost);
+        Assert.False(File.Exists(_directory.PathOf("lost")), "Confirmed rows or uploads are missing.");
     }
-
-    private bool HasSwitched(int at) =>
-        _directory.PathOf($"machine{at}/data/pages/g2") is var replica
-        && File.Exists(Path.Join(replica, "store", "control"))
-        && Directory.GetFiles(replica).Length == 0;
 
     // The application may commit while only two machines vote, and killing one of those would stop the cluster.
     private async Task StartClusterAsync(string program)
@@ -158,11 +103,12 @@ public sealed class RunUpgradeTests : IAsyncDisposable
             "data",
             "--database",
             "app.db",
-            .. _uploads.SelectMany(static directory => new[] { "--files", directory }),
+            "--files",
+            "media",
         ];
         var machine = new ProgramMachine(
             Directory.CreateDirectory(_directory.PathOf($"machine{at}")).FullName,
-            [.. arguments, "--", "python3", "-c", Application, .. _uploads]
+            [.. arguments, "--", "python3", "-c", Application]
         )
         {
             Program = program,
@@ -171,12 +117,11 @@ public sealed class RunUpgradeTests : IAsyncDisposable
         machine.Start();
     }
 
-    private async Task ReplaceAsync(int at, string program, Action? whileDown = null)
+    private async Task ReplaceAsync(int at, string program)
     {
         await _machines[at]!.DisposeAsync();
         long before = Confirmed;
         await UntilAsync(() => Confirmed > before + 3);
-        whileDown?.Invoke();
         Start(at, program);
     }
 

@@ -29,7 +29,7 @@ public sealed class FailoverPolicyTests
     {
         var policy = new FailoverPolicy(_clock);
         var fresh = new NodeVitals { ProgramState = ProgramState.Standby };
-        (NodeId, NodeVitals)[] candidates = [(new NodeId(1), new NodeVitals()), (new NodeId(2), fresh)];
+        (NodeId, NodeVitals)[] candidates = [(new NodeId(1), fresh), (new NodeId(2), fresh)];
         var choices = new List<(NodeId?, TimeSpan)>();
 
         for (int failures = 3; failures <= 5; failures++)
@@ -39,7 +39,7 @@ public sealed class FailoverPolicyTests
         }
 
         Assert.Equal(
-            [(new NodeId(2), TimeSpan.Zero), (new NodeId(1), TimeSpan.Zero), (new NodeId(2), TimeSpan.FromSeconds(20))],
+            [(new NodeId(1), TimeSpan.Zero), (new NodeId(2), TimeSpan.Zero), (new NodeId(1), TimeSpan.FromSeconds(20))],
             choices
         );
     }

@@ -4,9 +4,7 @@ using Graft.Network;
 namespace Graft.Programs.Tests;
 
 /// <summary>Tests which machine's file is adopted for a database that the cluster doesn't have yet.</summary>
-/// <remarks>
-/// Machine n last ran the application in run n. "?" is an unreachable machine, and "" runs version 0.2.0.
-/// </remarks>
+/// <remarks>Machine n last ran the application in run n. "?" is an unreachable machine.</remarks>
 public sealed class DatabaseAdoptionTests
 {
     [Theory]
@@ -21,7 +19,6 @@ public sealed class DatabaseAdoptionTests
     [InlineData("m3, which may have the new database new.db and has not responded", "-new.db", "-new.db", "?")]
     [InlineData("m3, which may have the new database new.db and has not responded", "+new.db", "-new.db", "?")]
     [InlineData("Restart graft run on that machine with --database", "+new.db", "-new.db", "+a.db")]
-    [InlineData("Upgrade Graft and restart", "-new.db", "", "+new.db")]
     public void The_program_waits_for_a_machine_that_may_have_the_added_database(string why, params string[] machines)
     {
         IOException waits = Assert.Throws<IOException>(() =>
@@ -69,10 +66,6 @@ public sealed class DatabaseAdoptionTests
         string? expected,
         params string[] machines
     ) => Assert.Equal(expected, DatabaseAdoption.FindUnchanged(["site"], ["a.db"], Read(machines))?.Address);
-
-    [Fact]
-    public void At_the_first_start_a_node_of_version_0_2_can_provide_the_file() =>
-        Assert.Equal("m2", DatabaseAdoption.ChooseAtFirstStart("a.db", Read("-a.db", "", "+a.db"))?.Address);
 
     private static MachineFiles[] Read(params string[] machines) =>
         [
