@@ -82,7 +82,6 @@ public sealed class PackageTests : IDisposable
     }
 
     [Fact]
-    [Trait("Uses", "Release")]
     [Trait("Needs", "deb")]
     [Trait("Needs", "released-deb")]
     public Task A_node_keeps_running_while_its_package_is_replaced() =>
@@ -129,7 +128,6 @@ public sealed class PackageTests : IDisposable
         );
 
     [Fact]
-    [Trait("Uses", "Release")]
     [Trait("Needs", "deb")]
     [Trait("Needs", "released-deb")]
     public Task A_running_node_works_with_the_supervisor_of_an_upgraded_or_rolled_back_package() =>
