@@ -111,24 +111,14 @@ public sealed class RaftOptions
     /// The longest that a campaign waits for votes from slow disks. Also limits every other allowance for slow disks.
     /// Must be less than a day. With the default of zero, a campaign ends at its election timeout.
     /// </summary>
-    /// <remarks>
-    /// A node that has lost its vote waits out this time, so all voters must use the same value
-    /// (<see cref="WaitsOutCampaigns"/>).
-    /// </remarks>
+    /// <remarks>A node that has lost its vote waits out this time, so all voters must use the same value.</remarks>
     internal TimeSpan CampaignTimeMax { get; init; }
 
     /// <summary>
-    /// Returns whether another voter is known to use the same <see cref="CampaignTimeMax"/>. Campaigns are lengthened
-    /// only while that holds for all voters, and never if this is null.
+    /// Whether a new leader records its leadership in the <see cref="TermHistory"/>, which the host must then store and
+    /// transmit. The record's ID is <see cref="Seed"/>, which must therefore differ at every start.
     /// </summary>
-    internal Func<NodeId, bool>? WaitsOutCampaigns { get; init; }
-
-    /// <summary>
-    /// Returns whether another member can compare a <see cref="TermHistory"/>. A new leader records its leadership only
-    /// if that holds for all members, and never if this is null. The record's ID is <see cref="Seed"/>, which must
-    /// therefore differ at every start.
-    /// </summary>
-    internal Func<NodeId, bool>? ComparesHistory { get; init; }
+    internal bool RecordsHistory { get; init; }
 
     /// <summary>
     /// How long a candidate may still count a vote that this node has forgotten: the longer of 1.5 T and

@@ -9,7 +9,7 @@ internal static class GroupNames
     /// <summary>The maximum number of names in use at one time.</summary>
     internal const int CountMax = 1000;
 
-    /// <summary>The limit of release 0.5.0, which applies until a cluster's upgrade is final.</summary>
+    /// <summary>The limit under which the log entries of release 0.5.0 are replayed.</summary>
     internal const int LegacyCountMax = 200;
 
     internal const int LengthMax = 128;

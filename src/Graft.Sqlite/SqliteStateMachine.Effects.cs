@@ -67,7 +67,9 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// directly, and has therefore attached the alarm, can open an executor.
     /// </summary>
     internal bool CreatesWithEffects =>
-        _services.Options.StatementRules is null && _services.Alarm is not null && Bootstrap.FirstRules.AllowsEffects;
+        _services.Options.StatementRules is null
+        && _services.Alarm is not null
+        && EngineConfig.Engines.Own.Rules.AllowsEffects;
 
     /// <summary>Whether the active rule set implies that every member supports effects replication.</summary>
     internal bool AllowsEffects => EngineConfig.Current.Rules.AllowsEffects;
@@ -87,10 +89,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
     /// <summary>Encodes the command that switches to effects replication, and agrees on an engine if needed.</summary>
     /// <param name="onlyIfNew">Whether the leader must reject the command for a database that already exists.</param>
     internal byte[] SwitchCommand(bool onlyIfNew) =>
-        SqlCommandCodec.EncodeSwitch(
-            (onlyIfNew ? Bootstrap.FirstEngine : EngineConfig.Engines.Own).Fingerprint,
-            onlyIfNew
-        );
+        SqlCommandCodec.EncodeSwitch(EngineConfig.Engines.Own.Fingerprint, onlyIfNew);
 
     void IExecutingStateMachine.Attach(Action<string> alarm, Action<Exception> halt) =>
         (_services.Alarm, _services.Halt) = (alarm, halt);

@@ -69,9 +69,6 @@ public sealed partial class SqliteStateMachine
     /// <summary>The agreed engine; null if none has been agreed.</summary>
     internal Fingerprint? InForce => EngineConfig.InForce;
 
-    /// <summary>The engine that this node proposes for a new database.</summary>
-    internal EngineBootstrap Bootstrap { get; }
-
     internal NodeBudgets Budgets => _services.Budgets;
 
     /// <summary>
@@ -83,7 +80,7 @@ public sealed partial class SqliteStateMachine
     internal byte[]? NextProposal(Membership members, bool isLeader) =>
         // The leader's DatabaseConverter raises old rules, and needs that node's offer for itself.
         !(NeedsNewerRules && (isLeader || Conversion.IsHeld))
-        && EngineConfig.NextProposal(_self, members, isLeader && Bootstrap.HaveAllJoined(members)) is { } proposal
+        && EngineConfig.NextProposal(_self, members, isLeader) is { } proposal
         && (IsOwnInForce || HasSpaceForUpgrade)
             ? proposal
         : members.Find(_self) is not null ? TimeZoneProposal

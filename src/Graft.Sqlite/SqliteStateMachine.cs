@@ -67,7 +67,6 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         }
 
         _services = new ReplicaServices(options, () => _replica);
-        Bootstrap = new EngineBootstrap(EngineConfig.Engines);
         _reexecutor = CreateReexecutor();
         Remote = new RemoteCalls(Transactions, _services.Queries, new PagedResults(Transactions.NewId, _services.Time));
     }

@@ -172,5 +172,10 @@ public sealed class HealthEvidenceTests
     }
 
     private static MemberHealth Application(bool isUp) =>
-        new([new(new NodeId(1), new NodeVitals { Program = "site", IsProgramUp = isUp })]);
+        new([
+            new(
+                new NodeId(1),
+                new NodeVitals { Program = "site", ProgramState = isUp ? ProgramState.Up : ProgramState.Standby }
+            ),
+        ]);
 }

@@ -103,49 +103,42 @@ public sealed class KnownGroupsTests
             );
         });
 
-    // An older node rejects the first request, whose flag it doesn't know.
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_group_that_is_created_after_the_plan_is_changed_too(bool isOlder) =>
+    [Fact]
+    public void A_group_that_is_created_after_the_plan_is_changed_too() =>
         Play(async () =>
         {
             MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter);
             Invocation run = NewInvocation();
             OtherGroups groups = await OtherGroups.QueryAsync(run, view, Cancellation);
             await CreateShardAsync();
-            int changes = 0;
-            _guards[0].Reject = method =>
-                isOlder && method == CallMethod.ChangeMembers && ++changes == 1 ? Unknown : null;
 
             await RemoveAsync(run, view, groups, _nodes[1]);
 
             Assert.False(_nodes[0].Group(Shard).Members.Contains(_nodes[1].Id));
         });
 
-    [Theory]
-    [InlineData(2, "in group g100: no leader responded")]
-    [InlineData(1, $"in the other groups: {OtherGroups.NotListed}")]
-    public void A_change_that_an_older_node_does_not_confirm_in_every_group_is_incomplete(int served, string fact) =>
+    [Fact]
+    public void A_change_that_a_group_does_not_confirm_is_incomplete() =>
         Play(async () =>
         {
-            MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter);
+            MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter, MemberKind.Voter);
             Invocation run = NewInvocation();
             OtherGroups groups = await OtherGroups.QueryAsync(run, view, Cancellation);
             await CreateShardAsync();
 
-            // Each round queries the default group, the list of groups, and then the shard.
-            (int changes, int queries) = (0, 0);
-            _guards[0].Reject = method =>
-                method == CallMethod.ChangeMembers ? (++changes == 1 ? Unknown : null)
-                : changes > 1 && ++queries % (served + 1) == 0 ? Busy
-                : null;
+            // The shard keeps only one of its two voters, and so loses its leader.
+            await _nodes[0].Group(Shard).ChangeMembersAsync(MembershipChange.None.Remove(_nodes[1].Id));
+            await _cluster.StopAsync("node2");
+            await _cluster.World.DelayAsync(TimeSpan.FromSeconds(10));
 
             FailureException failed = await Assert.ThrowsAsync<FailureException>(() =>
-                RemoveAsync(run, view, groups, _nodes[1])
+                RemoveAsync(run, view, groups, _nodes[2])
             );
 
-            Assert.Equal((FailureCode.Incomplete, fact), (failed.Failure.Code, failed.Failure.Facts[0]));
+            Assert.Equal(
+                (FailureCode.Incomplete, "in group g100: no leader responded"),
+                (failed.Failure.Code, failed.Failure.Facts[0])
+            );
         });
 
     [Fact]

@@ -49,10 +49,6 @@ public sealed class ProgramStatusTests
     }
 
     [Fact]
-    public void An_application_on_a_released_node_counts_as_up() =>
-        Assert.True(Check(Standby, new NodeVitals { Program = "site", IsProgramUp = true }).HasPassed);
-
-    [Fact]
     public void A_file_problem_fails_the_check_but_a_file_that_was_moved_aside_does_not()
     {
         NodeVitals up = Standby with { ProgramState = ProgramState.Up };

@@ -187,7 +187,10 @@ public sealed class ReplicationProgressTests : IAsyncDisposable
                     {
                         Leader = new NodeId(leader),
                     },
-                    new([new(new NodeId(1), new() { Program = "site", IsProgramUp = true })]) { Pages = View(9, 9) }
+                    new([new(new NodeId(1), new() { Program = "site", ProgramState = ProgramState.Up })])
+                    {
+                        Pages = View(9, 9),
+                    }
                 )
                 .Fails(ApplicationRules.Moving)
         );

@@ -19,7 +19,7 @@ internal sealed class ReportingCluster : IAsyncDisposable
 
     /// <summary>Changes each node's report. By default, every node reports an application that is up.</summary>
     internal Func<NodeVitals, NodeVitals> Report { get; set; } =
-        static vitals => vitals with { Program = "site", IsProgramUp = true };
+        static vitals => vitals with { Program = "site", IsProgramUp = true, ProgramState = ProgramState.Up };
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

@@ -208,16 +208,11 @@ public sealed class RunTests
     }
 
     [Fact]
-    public void The_doctor_does_not_count_an_archive_of_an_older_node_as_a_backup_of_the_program()
+    public void The_doctor_does_not_count_an_archive_of_graft_start_as_a_backup_of_the_program()
     {
-        var vitals = new NodeVitals
-        {
-            Archive = "/backups",
-            Program = "site",
-            IsProgramUp = true,
-        };
+        var running = new NodeVitals { Program = "site", ProgramState = ProgramState.Up };
 
-        Checks checks = SampleHealth.Doctor(SampleHealth.Facts("ann", vitals));
+        Checks checks = SampleHealth.Doctor(SampleHealth.Facts("ann bob", running, new() { Archive = "/backups" }));
 
         Assert.Contains("doesn't contain the application's data", checks.ToString(), StringComparison.Ordinal);
         Assert.Contains("no node has a record of a backup", checks.ToString(), StringComparison.Ordinal);

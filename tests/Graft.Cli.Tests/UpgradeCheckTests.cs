@@ -5,28 +5,28 @@ namespace Graft.Cli.Tests;
 
 public sealed class UpgradeCheckTests
 {
-    private const string Offered = "0.2.0";
+    private const string Offered = "0.7.0";
 
     [Fact]
     public void An_upgrade_can_be_rolled_back_until_the_last_node_is_upgraded() =>
         Assert.Equal(
             """
-              ok    the cluster is ready for a rolling upgrade to graft 0.2.0, one node at
+              ok    the cluster is ready for a rolling upgrade to graft 0.7.0, one node at
                     a time
                       until the last node is upgraded, you can roll back by reinstalling
-                      graft 0.1.0. After that, the only way to roll back is to restore a
+                      graft 0.6.0. After that, the only way to roll back is to restore a
                       backup, so make one now
                       run: graft help upgrade
 
             """,
-            Look(voters: 3, down: 0, "0.1.0", "0.1.0", "0.1.0")
+            Look(voters: 3, down: 0, "0.6.0", "0.6.0", "0.6.0")
         );
 
     [Fact]
     public void A_partial_upgrade_reports_its_progress() =>
         Assert.Contains(
-            "upgrade to graft 0.2.0 can continue: 1 of 3 nodes upgraded",
-            Look(voters: 3, down: 0, "0.2.0", "0.1.0", "0.1.0"),
+            "upgrade to graft 0.7.0 can continue: 1 of 3 nodes upgraded",
+            Look(voters: 3, down: 0, "0.7.0", "0.6.0", "0.6.0"),
             StringComparison.Ordinal
         );
 
@@ -34,7 +34,7 @@ public sealed class UpgradeCheckTests
     public void A_witness_does_not_keep_a_rollback_possible() =>
         Assert.Contains(
             "until the last node other than a witness is upgraded",
-            Look(voters: 3, down: 0, ["0.2.0", "0.1.0", "0.1.0"], witness: 2),
+            Look(voters: 3, down: 0, ["0.7.0", "0.6.0", "0.6.0"], witness: 2),
             StringComparison.Ordinal
         );
 
@@ -43,14 +43,34 @@ public sealed class UpgradeCheckTests
     [InlineData(1, 0)]
     public void A_restart_that_would_lose_quorum_gets_a_warning(int voters, int down) =>
         Assert.Contains(
-            "warn  don't upgrade any node to graft 0.2.0 yet",
-            Look(voters, down, [.. Enumerable.Repeat("0.1.0", voters - down)]),
+            "warn  don't upgrade any node to graft 0.7.0 yet",
+            Look(voters, down, [.. Enumerable.Repeat("0.6.0", voters - down)]),
             StringComparison.Ordinal
         );
 
+    [Theory]
+    [InlineData("0.5.0", "0.5.0", "0.5.0")]
+    [InlineData("0.6.0", "0.6.0", "0.1.0")]
+    [InlineData("0.7.0", "0.5.0", "0.6.0")]
+    [InlineData("0.6.0", "0.6.0", "")]
+    public void A_cluster_with_a_node_before_0_6_is_not_ready_and_gets_both_ways_out(string a, string b, string c)
+    {
+        string advice = string.Join(
+            ' ',
+            Look(voters: 3, down: 0, a, b, c).Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries)
+        );
+
+        Assert.StartsWith(
+            "warn a rolling upgrade to graft 0.7.0 is not possible yet",
+            advice,
+            StringComparison.Ordinal
+        );
+        Assert.Contains("to 0.6.0 first, one at a time, or stop all nodes and", advice, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void An_up_to_date_cluster_gets_no_upgrade_advice() =>
-        Assert.Equal("", Look(voters: 3, down: 0, "0.2.0", "0.3.0", ""));
+        Assert.Equal("", Look(voters: 3, down: 0, "0.7.0", "0.8.0", ""));
 
     private static string Look(int voters, int down, params string[] versions) =>
         Look(voters, down, versions, witness: null);

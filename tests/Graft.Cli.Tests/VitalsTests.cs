@@ -367,7 +367,7 @@ public sealed class VitalsTests
             StatusText.ForPeople(
                 new ClusterId(42),
                 View,
-                Vitals(Well, Well with { DiskFree = Giga / 2 }),
+                Vitals(Well, Well with { DiskFree = Giga / 2, IsDiskFull = true }),
                 TableFormat.Plain
             ),
             StringComparison.Ordinal
@@ -419,12 +419,13 @@ public sealed class VitalsTests
             Well with
             {
                 DiskFree = Giga / 2,
+                IsDiskFull = true,
                 BackupAt = Noon.AddDays(-9),
             },
             Well with
             {
                 DiskFree = 2 * Giga,
-                DatabaseBytes = 3 * Giga,
+                IsDiskLow = true,
                 FlushSlow = TimeSpan.FromMilliseconds(400),
             }
         );

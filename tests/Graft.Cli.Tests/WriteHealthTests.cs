@@ -23,7 +23,8 @@ public sealed class WriteHealthTests
     [InlineData("ok ok stopping", true, 0, "c")]
     [InlineData("stopping ok ok", true, 0, "a")]
     [InlineData("ok ok behind", true, 0, "c")]
-    [InlineData("ok ok fsync-1s", true, 0, "c")] // With 0.4.0, campaigns don't lengthen.
+    [InlineData("ok ok fsync-1s", true, 1, "abc")]
+    [InlineData("ok ok fsync-3s", true, 0, "c")]
     [InlineData("ok ok witness", true, 1, "abc")]
     [InlineData("ok halted witness", true, 0, "bc")]
     [InlineData("single-copy ok witness", true, 0, "bc")]
@@ -35,7 +36,7 @@ public sealed class WriteHealthTests
         var health = HealthReport.Evaluate(facts);
 
         Assert.Equal((canWrite, canLose, restartable), (health.CanWrite, health.CanLose, Restartable(health)));
-        bool isSound = kinds.All(static kind => kind is "ok" or "older" or "witness");
+        bool isSound = kinds.All(static kind => kind is "ok" or "older" or "witness" or "fsync-1s");
         Assert.Equal(isSound, health.Word == "HEALTHY");
         Assert.Equal(isSound, StatusCheck.Of(health).HasPassed);
         Assert.Equal(isSound, SampleHealth.Doctor(facts).Count(CheckLevel.Fail) == 0);
@@ -60,10 +61,10 @@ public sealed class WriteHealthTests
 
     private static NodeVitals VitalsOf(string kind)
     {
-        var ok = new NodeVitals { Version = "0.4.0" };
+        var ok = new NodeVitals { Version = "0.7.0" };
         return kind switch
         {
-            "older" => ok with { Version = "0.3.0" },
+            "older" => ok with { Version = "0.6.0" },
             "starting" => StateRules.ApplyDelayTicks.Set(new NodeVitals(), 0),
             "full" => ok with { IsDiskFull = true },
             "other-build" => ok with { ExecutorProblem = "another build" },
@@ -75,6 +76,7 @@ public sealed class WriteHealthTests
                 SharedSettingRules.ElectionTimeout.Set(ok, "500ms"),
                 TimeSpan.TicksPerSecond
             ),
+            "fsync-3s" => FitnessRules.FsyncTicks.Set(ok, 3 * TimeSpan.TicksPerSecond),
             "blocked" => ok with { BlockingWork = "5e0c" },
             "witness" => ok with { IsWitness = true },
             "single-copy" => ok with { MissingCopies = 1, FullCopies = 1 },

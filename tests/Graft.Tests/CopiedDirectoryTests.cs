@@ -196,44 +196,6 @@ public sealed class CopiedDirectoryTests
             await AssertUnaffectedAsync(world);
         });
 
-    [Fact]
-    public void An_original_that_an_older_peer_has_displaced_is_not_marked() =>
-        MemoryCluster.Play(async world =>
-        {
-            var older = new Welcome
-            {
-                Version = 1,
-                Node = new NodeId(7),
-                Incarnation = new Incarnation(1),
-            };
-
-            // The peer refuses the running original, and then its next start.
-            await RunAsync(isAccepted: true, isRefused: true);
-            await RunAsync(isAccepted: false, isRefused: true);
-
-            // After it has accepted the node again, its verdict counts.
-            await RunAsync(isAccepted: true, isRefused: false);
-            await RunAsync(isAccepted: false, isRefused: true);
-            await Assert.ThrowsAsync<OutdatedDirectoryException>(() => world.StartAsync("a"));
-
-            async Task RunAsync(bool isAccepted, bool isRefused)
-            {
-                GraftNode node = await world.StartAsync("a");
-                if (isAccepted)
-                {
-                    ((IEndpointHost)node.NodeNetwork).PeerConnected(older.Node, older);
-                }
-
-                if (isRefused)
-                {
-                    ((IEndpointHost)node.NodeNetwork).PeerRefused(older.Node, new(RefusalCode.EarlierLife, 1, 9, ""));
-                    Assert.IsType<OutdatedDirectoryException>(await node.Failed);
-                }
-
-                await world.StopAsync("a");
-            }
-        });
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -163,33 +163,17 @@ public sealed class MemberContractTests
         });
 
     [Fact]
-    public void No_contract_is_recorded_while_a_member_runs_an_older_release_of_graft() =>
+    public void The_first_contracts_are_recorded_although_a_member_is_down() =>
         MemoryCluster.Play(async world =>
         {
-            var link = new SlowLink(world.World, megabits: 1000) { HidesFragments = true };
-            world.ChangeSeams = (_, seams) => seams with { Network = link.Around(seams.Network) };
             await world.StartThreeAsync();
+            await world.StopAsync("c");
 
-            // A typed node that starts alone would record its contract before the others join.
             world.Around = (name, _) => CreateMachine(name);
-            foreach (string name in All)
-            {
-                await DeployAsync(world, name, isUpgrade: false);
-            }
+            await DeployAsync(world, "a", isUpgrade: false);
+            await DeployAsync(world, "b", isUpgrade: false);
 
-            await world.World.UntilAsync(() => All.Any(name => IsLeading(world, name)), "a node leads");
-            LogIndex before = world.Leader.Runtime.Find(GraftNode.DefaultGroup)!.Commit;
-            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
-            Assert.All(All, name => Assert.False(IsRecorded(world, name)));
-            Assert.Equal(before, world.Leader.Runtime.Find(GraftNode.DefaultGroup)!.Commit);
-
-            link.HidesFragments = false;
-            foreach (string name in All)
-            {
-                await DeployAsync(world, name, isUpgrade: false);
-            }
-
-            await world.World.UntilAsync(() => All.All(name => IsRecorded(world, name)), "all have recorded");
+            await world.World.UntilAsync(() => IsRecorded(world, "a") && IsRecorded(world, "b"), "both have recorded");
         });
 
     [Fact]

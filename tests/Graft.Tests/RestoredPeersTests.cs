@@ -134,9 +134,9 @@ public sealed class RestoredPeersTests
             Assert.Single(nodes.Select(static node => node.Cluster).Distinct());
         });
 
-    // Release 0.3.0 stops competing only for a peer whose reported address sorts before its own.
+    // Release 0.6.0 ranks its rivals by the same strings.
     [Fact]
-    public void A_restored_node_outranks_an_empty_peer_of_an_older_release() =>
+    public void A_restored_node_reports_an_address_that_outranks_empty_peers() =>
         MemoryCluster.Play(async world =>
         {
             Restore(world, "b", await BackUpAsync(await world.StartAsync("old")));

@@ -476,22 +476,6 @@ public sealed class RolloutTests
             Assert.Contains(log.Lines, line => line.Text.Contains(warning, StringComparison.Ordinal));
         });
 
-    [Fact]
-    public void A_new_cluster_stops_waiting_for_an_older_peer_that_joins_as_a_learner() =>
-        MemoryCluster.Play(async world =>
-        {
-            FormationGate.Expect(world.Disks["a"] = new MemoryDisk(), voters: 2, "b:4001");
-            world.Configure = static (_, options) => options.ForceNew = false;
-            GraftNode first = await world.StartAsync("a");
-            world.Configure = static (_, options) => options.JoinAs = MemberKind.Learner;
-            await world.StartAsync("unlisted", "a");
-            await Assert.ThrowsAsync<RejectedException>(() => MemoryCluster.WriteAsync(first, "early"));
-
-            await world.StartAsync("b", "a");
-
-            Assert.Equal("1:x", await MemoryCluster.WriteAsync(first, "x"));
-        });
-
     internal static async Task<GraftNode[]> StartPeersAsync(
         MemoryCluster world,
         MemberKind third = MemberKind.Voter,

@@ -73,19 +73,13 @@ public sealed class SessionOwnerTests
         });
 
     [Fact]
-    public void Sessions_get_owners_after_the_upgrade_and_older_sessions_survive_it() =>
+    public void A_stored_session_without_an_owner_remains_usable() =>
         MemoryCluster.Play(async world =>
         {
-            var link = new SlowLink(world.World, megabits: 1000) { HidesFragments = true };
-            world.ChangeSeams = (_, seams) => seams with { Network = link.Around(seams.Network) };
             await world.StartThreeAsync();
-            ulong old = await world.Leader.Group().OpenSessionAsync(Hour);
+            ulong old = await world.Leader.Group().Sessions.OpenAsync(0, Hour);
             await WriteAsync(world.Leader, old);
-            GraftGroup mixed = world.Leader.Group();
-            var entry = new EntryId((await mixed.StatusAsync()).Term, new LogIndex(old + 1));
-            Assert.Equal(entry.Index, (await mixed.LookUpAsync(new WriteId(entry, 0, 0), Hour)).Index);
 
-            link.HidesFragments = false;
             await RestartAsync(world, "a", "b", "c");
             ulong bound = await world.Leader.Group().OpenSessionAsync(Hour);
 
@@ -113,24 +107,6 @@ public sealed class SessionOwnerTests
             await RestartAsync(world, "a", "b");
 
             Assert.InRange(await world.Leader.Group().OpenSessionAsync(Hour), BoundMin, JavaScriptMax);
-        });
-
-    [Fact]
-    public void The_rollback_of_a_peer_is_remembered() =>
-        MemoryCluster.Play(async world =>
-        {
-            var link = new SlowLink(world.World, megabits: 1000);
-            world.ChangeSeams = (_, seams) => seams with { Network = link.Around(seams.Network) };
-            await world.StartThreeAsync();
-            await world.World.DelayAsync(TimeSpan.FromSeconds(5));
-            link.HidesFragments = true;
-            await RestartAsync(world, "c");
-
-            await world.StopAsync("c");
-            link.HidesFragments = false;
-            await RestartAsync(world, "a", "b");
-
-            Assert.InRange(await world.Leader.Group().OpenSessionAsync(Hour), 1UL, 100UL);
         });
 
     [Fact]

@@ -24,8 +24,8 @@ internal sealed class SlowLink(WorldContext world, int megabits)
     /// <summary>The delay that the link adds to each round trip.</summary>
     internal TimeSpan Latency { get; init; }
 
-    /// <summary>Whether handshakes negotiate only the features of release 0.3.0.</summary>
-    internal bool HidesFragments { get; set; }
+    /// <summary>Whether hellos announce only the features of release 0.5.0.</summary>
+    internal bool IsOlderRelease { get; set; }
 
     internal long BytesSent { get; private set; }
 
@@ -39,9 +39,9 @@ internal sealed class SlowLink(WorldContext world, int megabits)
             long length = Math.Min(read.Buffer.Length, packets == 0 ? Preamble.Size : PacketBytes);
             byte[] packet = read.Buffer.Slice(0, length).ToArray();
             input.AdvanceTo(read.Buffer.GetPosition(length));
-            if (packets == 1 && HidesFragments)
+            if (packets == 1 && IsOlderRelease)
             {
-                packet[FeaturesAt] &= (byte)WireFeatures.ReportsDurable;
+                packet[FeaturesAt] &= (byte)(byte.MaxValue ^ WireFeatures.CommandContracts ^ WireFeatures.Histories);
                 FrameHeader.Seal(packet);
             }
 

@@ -12,15 +12,14 @@ public sealed class SlowLinkTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData(20, 2, 2048, false)]
-    [InlineData(20, 400, 8, false)]
-    [InlineData(5, 2, 512, false)]
-    [InlineData(20, 400, 8, true)]
-    [InlineData(20, 24, 128, true)]
-    public void Bulk_data_delays_no_heartbeat_and_is_sent_once(int megabits, int count, int kibibytes, bool isOld) =>
+    [InlineData(20, 2, 2048)]
+    [InlineData(20, 400, 8)]
+    [InlineData(5, 2, 512)]
+    [InlineData(20, 24, 128)]
+    public void Bulk_data_delays_no_heartbeat_and_is_sent_once(int megabits, int count, int kibibytes) =>
         MemoryCluster.Play(async world =>
         {
-            var link = new SlowLink(world.World, megabits) { HidesFragments = isOld };
+            var link = new SlowLink(world.World, megabits);
             (GraftGroup group, GraftGroup other) = await StartAsync(world, link);
             CancellationToken leadership = group.Leadership;
             (TimeSpan began, long before) = (world.World.Time.Elapsed, link.BytesSent);
@@ -63,14 +62,12 @@ public sealed class SlowLinkTests
             Assert.InRange(link.BytesSent - before, 4 << 20, 5 << 20);
         });
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void The_window_grows_on_a_fast_link_with_high_latency(bool isOld) =>
+    [Fact]
+    public void The_window_grows_on_a_fast_link_with_high_latency() =>
         MemoryCluster.Play(async world =>
         {
             var latency = TimeSpan.FromMilliseconds(80);
-            var link = new SlowLink(world.World, megabits: 2000) { Latency = latency, HidesFragments = isOld };
+            var link = new SlowLink(world.World, megabits: 2000) { Latency = latency };
             (GraftGroup group, _) = await StartAsync(world, link);
             TimeSpan began = world.World.Time.Elapsed;
 

@@ -14,9 +14,6 @@ public sealed class TypedNodeTests
     public void An_old_node_halts_on_a_new_command_until_upgraded() =>
         MemoryCluster.Play(async world =>
         {
-            // The nodes appear to run a release of Graft that records no command contracts.
-            var link = new SlowLink(world.World, megabits: 1000) { HidesFragments = true };
-            world.ChangeSeams = (_, seams) => seams with { Network = link.Around(seams.Network) };
             Dictionary<string, Bank> banks = [];
             HashSet<string> updated = new(StringComparer.Ordinal) { "a", "b" };
             await world.StartThreeAsync();
@@ -24,7 +21,10 @@ public sealed class TypedNodeTests
                 updated.Contains(name)
                     ? Machine<NewOrder>(banks[name] = new Bank())
                     : Machine<OldOrder>(banks[name] = new Bank());
-            foreach (string name in (string[])["a", "b", "c"])
+
+            // c is down before it has recorded a contract, so the leader can't know which commands it reads.
+            await world.StopAsync("c");
+            foreach (string name in (string[])["a", "b"])
             {
                 await world.StopAsync(name);
                 await world.StartAsync(name);
@@ -35,6 +35,7 @@ public sealed class TypedNodeTests
 
             await ProposeAsync<NewOrder>(world.Nodes["a"], new Withdrawal(2));
             await ProposeAsync<NewOrder>(world.Nodes["a"], new NewDeposit(10));
+            await world.StartAsync("c");
 
             await world.World.UntilAsync(
                 () => world.Nodes["c"].Group().Halted is not null,

@@ -229,8 +229,8 @@ inline Campaign() {
 }
 
 /*
- * RaftCore.OnElectionTimeout, IsOpen, MayLengthenCampaign. The duration of a campaign matters only to a node that has
- * lost its log since the campaign began.
+ * RaftCore.OnElectionTimeout, IsOpen. The duration of a campaign matters only to a node that has lost its log since the
+ * campaign began. The check for SHORT_WAITERS is that of release 0.6.0; later releases refuse such peers.
  */
 #define Awaits(n) (n < NODES && Has(node[n].olderCampaigns, self))
 #define Checked(c) (Planted(LengthensForIncoming) -> Incoming(c) : Voters(c))

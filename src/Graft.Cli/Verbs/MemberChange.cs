@@ -219,7 +219,7 @@ internal static class MemberChange
         var routes = new CommandRoutes(run, view, groups);
         ChangeOutcome outcome = await connection.CallAsync(
             CallKind.Members,
-            (_, cancel) => new ClusterChange(routes, request, TimeoutOf(run, groups), cancel).RequestAsync(),
+            (_, cancel) => routes.ChangeAllAsync(request, TimeoutOf(run, groups), cancel),
             cancellation
         );
         return outcome.Pending.Length == 0

@@ -65,7 +65,7 @@ public sealed partial class RaftCore
         {
             // SkipsCampaign has already permitted this campaign, and would refuse if asked again.
             ResetElectionTimer();
-            if (!HasStalledDisk && !YieldsToSlowVoter)
+            if (!HasStalledDisk)
             {
                 Campaign(now);
             }
@@ -193,7 +193,7 @@ public sealed partial class RaftCore
 
         bool isDiskStalled = HasStalledDisk;
         DropRefused();
-        if (MayCampaign && !isDiskStalled && !IsYielding && !YieldsToSlowVoter && !SkipsCampaign())
+        if (MayCampaign && !isDiskStalled && !IsYielding && !SkipsCampaign())
         {
             TryBecomePreCandidate();
             return;
@@ -214,32 +214,12 @@ public sealed partial class RaftCore
         || (
             _now < candidate.AskedAt + _options.CampaignTimeMax
             && (!candidate.HasRival || _now < candidate.TimesOutAt + OwnDiskAllowance + LateVoteAllowance)
-            && MayLengthenCampaign()
+            && !Planted.CampaignNeverLengthens
         );
-
-    // Checked for each late vote, because a voter may have returned with an older release.
-    private bool MayLengthenCampaign()
-    {
-        foreach (Member member in _memberships.Latest.Members)
-        {
-            if (member.IsVoter && member.Id != _self && _options.WaitsOutCampaigns?.Invoke(member.Id) != true)
-            {
-                return false;
-            }
-        }
-
-        return !Planted.CampaignNeverLengthens;
-    }
 
     private TimeSpan OwnDiskAllowance => _options.AllowanceFor(_persist.Latency);
 
     private TimeSpan LateVoteAllowance => _options.AllowanceFor(_lateVotes.Delay);
-
-    // Without a lengthened campaign we can never count a slow voter's vote, but that voter can count ours.
-    private bool YieldsToSlowVoter =>
-        LateVoteAllowance > TimeSpan.Zero
-        && _now < _lateVotes.ArrivedAt + (_options.ElectionTimeout * 2) + LateVoteAllowance
-        && !MayLengthenCampaign();
 
     // The vote requests have only now been sent, so the campaign's time starts here.
     private void CountOwnVote(CandidateState candidate)
@@ -553,7 +533,7 @@ public sealed partial class RaftCore
         if (!Planted.NoNoOp)
         {
             AppendOwn(leader, membership: null);
-            _history = _history.Begin(_log, AllCompareHistory() ? _options.Seed : null);
+            _history = _history.Begin(_log, _options.RecordsHistory ? _options.Seed : null);
         }
 
         IsHistoryConfirmed = true;
@@ -566,10 +546,6 @@ public sealed partial class RaftCore
         StartRound(leader);
         leader.HeartbeatAt = _now + _options.Heartbeat;
     }
-
-    private bool AllCompareHistory() =>
-        _options.ComparesHistory is { } compares
-        && Array.TrueForAll(_memberships.Latest.Members.ToArray(), each => each.Id == _self || compares(each.Id));
 
     // Discards all state of the current role, except for a transfer whose outcome is pending.
     private void LeaveRole()

@@ -36,7 +36,6 @@ public sealed partial class RaftCore
         return highest;
     }
 
-    // Releases up to 0.4.0 ignore these fields of a heartbeat. They send zeros, which mean that no node lags.
     private Message WithProgress(in Message heartbeat) =>
         heartbeat with
         {

@@ -122,7 +122,7 @@ public sealed partial class RaftCore
         return false;
     }
 
-    // Nodes of earlier versions don't report apply progress, and are assumed to have applied everything.
+    // A member that reports no unapplied entry has applied everything.
     private void RecordApplied(Progress progress, in Message reply)
     {
         // A halted member's lag is not tracked, because the lag won't shrink over time. A joining member may only

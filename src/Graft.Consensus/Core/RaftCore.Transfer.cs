@@ -210,10 +210,7 @@ public sealed partial class RaftCore
     {
         TimeSpan waited = _now - _persist.WaitingSince;
         bool isFaster = _now >= leader.DiskBusyUntil && progress.Pace.LatencyAt(_now) <= waited / FasterDiskFactor;
-
-        // A successor that needs our slow vote can count it only in a lengthened campaign.
-        bool canWin = _commit > _durable || MayLengthenCampaign();
-        return progress.Match > _durable && ((isFaster && canWin) || waited >= _options.CampaignTimeMax);
+        return progress.Match > _durable && (isFaster || waited >= _options.CampaignTimeMax);
     }
 
     /// <summary>

@@ -8,17 +8,15 @@ internal sealed class LateVotes
     /// <summary>The time from the request to the last late vote, or zero.</summary>
     internal TimeSpan Delay { get; private set; }
 
-    internal Instant ArrivedAt { get; private set; } = Instant.DistantPast;
-
     internal void RecordRequest(ulong campaign, Instant now) => _asked = (campaign, now);
 
     internal void RecordReply(in Message reply, Instant now)
     {
         if (reply.IsGranted && _asked is { } asked && reply.Sequence == asked.Campaign)
         {
-            (Delay, ArrivedAt) = (now - asked.At, now);
+            Delay = now - asked.At;
         }
     }
 
-    internal void Clear() => (_asked, Delay, ArrivedAt) = (null, TimeSpan.Zero, Instant.DistantPast);
+    internal void Clear() => (_asked, Delay) = (null, TimeSpan.Zero);
 }

@@ -37,8 +37,7 @@ internal sealed record CallConnectionOptions
 
     /// <summary>
     /// Whether to bind the authentication proof to the dialed address, and require mutual authentication. Use this for
-    /// untrusted addresses, so that the server cannot relay the proof to authenticate elsewhere. Nodes of version 0.1.0
-    /// reject such a handshake.
+    /// untrusted addresses, so that the server cannot relay the proof to authenticate elsewhere.
     /// </summary>
     internal bool BindsProofToAddress { get; init; }
 

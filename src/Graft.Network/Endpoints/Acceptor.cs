@@ -333,6 +333,11 @@ internal sealed class Acceptor
         byte[] body = new byte[WireLimits.HelloBytesMax];
         if (refusal is not null)
         {
+            if (refusal.Code == HelloRefusal.OlderRelease)
+            {
+                _endpoint.HasRefusedOlderPeer = true;
+            }
+
             _endpoint.Host.Happened(
                 new NetworkEvent(NetworkEventKind.HelloRefused, connection.RemoteName, hello?.Node, refusal.ToString())
                 {

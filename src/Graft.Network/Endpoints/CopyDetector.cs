@@ -166,10 +166,9 @@ internal sealed class CopyDetector(Endpoint endpoint, AcceptedConnections connec
         && other.Instance.DiffersFrom(sender)
         && endpoint.Time.GetElapsedTime(other.HeardAt) < endpoint.Options.PingInterval * 2;
 
-    // Releases up to 0.4.0 are never provisional, and stop only for the codes that they know.
     private static HelloRefusal RefuseCopy(Hello hello, NodeInstance running, NodeAddress address) =>
         new(
-            IsProvisional(hello.Features) ? HelloRefusal.CopiedDirectory : RefusalCode.EarlierLife,
+            HelloRefusal.CopiedDirectory,
             hello.Incarnation.Value,
             running.Incarnation.Value,
             $"{hello.Node} was already running at {address} when a copy of it connected."

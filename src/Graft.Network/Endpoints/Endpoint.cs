@@ -74,6 +74,9 @@ internal sealed class Endpoint : IAsyncDisposable
     /// </summary>
     internal Func<NodeId, bool>? AcknowledgesPing { get; init; }
 
+    /// <summary>Whether a peer before <see cref="OldestRelease"/> has tried to connect. Not authenticated.</summary>
+    internal bool HasRefusedOlderPeer { get; set; }
+
     /// <summary>Returns whether this node is <see cref="WireFeatures.Provisional"/>. Invoked on any thread.</summary>
     internal Func<bool> IsProvisional { get; init; } = static () => false;
 

@@ -9,7 +9,8 @@ namespace Graft.Network;
 internal static class HelloRules
 {
     /// <summary>
-    /// Validates a handshake against the acceptor: protocol versions, self-connection, expected node and cluster.
+    /// Validates a handshake against the acceptor: protocol versions, self-connection, expected node, cluster,
+    /// and the release of a peer.
     /// </summary>
     /// <param name="hello">The dialing side's handshake.</param>
     /// <param name="cluster">The acceptor's cluster, or zero if unknown.</param>
@@ -65,8 +66,9 @@ internal static class HelloRules
             );
         }
 
-        return isOther
-            ? new HelloRefusal(
+        if (isOther)
+        {
+            return new HelloRefusal(
                 RefusalCode.OtherCluster,
                 hello.Cluster.Value,
                 cluster.Value,
@@ -75,8 +77,10 @@ internal static class HelloRules
                     $"Cluster ID mismatch: the connecting side belongs to cluster {hello.Cluster}, and the "
                         + $"accepting node belongs to cluster {cluster}."
                 )
-            )
-            : null;
+            );
+        }
+
+        return hello.Kind == ConnectionKind.Peer ? OldestRelease.Check(hello.Node, hello.Features) : null;
     }
 
     /// <summary>

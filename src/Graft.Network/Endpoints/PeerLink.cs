@@ -38,6 +38,7 @@ internal sealed class PeerLink
     private bool _isConnected;
     private bool _isSilent;
     private bool _isPauseOver;
+    private volatile bool _isPeerTooOld;
 
     internal PeerLink(Endpoint endpoint, NodeId node, SeededRandom random)
     {
@@ -93,6 +94,9 @@ internal sealed class PeerLink
     /// <see cref="NetworkEvent.StartupGrace"/>. Thread-safe.
     /// </summary>
     internal bool IsPeerRestarting => _routineSince.HasValue;
+
+    /// <summary>Whether the last attempt found a release before <see cref="OldestRelease"/>. Thread-safe.</summary>
+    internal bool IsPeerTooOld => _isPeerTooOld;
 
     internal NodeAddress? Address
     {
@@ -323,6 +327,7 @@ internal sealed class PeerLink
         }
         catch (Exception exception) when (ConnectionFaults.Is(exception))
         {
+            _isPeerTooOld = exception is HelloRefusedException { Refusal.Code: HelloRefusal.OlderRelease };
             if (exception is HelloRefusedException rejection)
             {
                 _endpoint.Host.PeerRefused(Node, rejection.Refusal);
@@ -349,6 +354,7 @@ internal sealed class PeerLink
             return false;
         }
 
+        _isPeerTooOld = false;
         string reason = await RunConnectionAsync(dialed, outbox);
         EndAttempt(outbox, reason);
         _endpoint.Host.PeerLost(Node, reason);
@@ -358,11 +364,7 @@ internal sealed class PeerLink
     private async Task<string> RunConnectionAsync(Dialed dialed, Outbox outbox)
     {
         OnConnected(dialed);
-        if ((dialed.Welcome.Features & WireFeatures.ReportsDurable) != 0)
-        {
-            outbox.Durable = () => _endpoint.IsProvisional() ? 0 : _endpoint.Host.Log.Durable;
-        }
-
+        outbox.Durable = () => _endpoint.IsProvisional() ? 0 : _endpoint.Host.Log.Durable;
         try
         {
             _endpoint.Host.PeerConnected(Node, dialed.Welcome);
@@ -393,7 +395,7 @@ internal sealed class PeerLink
             (_isConnected, _isSilent, _routineSince) = (true, false, null);
             (_connection, _instance, _since) = (dialed.Connection, NodeInstance.Of(dialed.Welcome), _time.GetUtcNow());
             _pings.Begin();
-            _sender!.OnConnected(dialed.Welcome);
+            _sender!.OnConnected();
             if (_closing.IsCancellationRequested)
             {
                 dialed.Connection.Abort();

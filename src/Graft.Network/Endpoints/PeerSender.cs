@@ -39,11 +39,7 @@ internal sealed class PeerSender(EndpointOptions options, MessageEnds ends, Time
     // The group whose first message is partly sent. The peer reassembles only one message at a time.
     private (GroupId Group, int Offset) _partial;
     private int _waitingBytes;
-
-    // Null until the handshake is complete.
-    private bool? _acceptsFragments;
-    private bool? _acceptsHistory;
-    private bool _hasWaitingHistory;
+    private bool _isConnected;
 
     internal Outbox Outbox { get; } = new(options.QueuedBytesMax, time);
 
@@ -54,18 +50,9 @@ internal sealed class PeerSender(EndpointOptions options, MessageEnds ends, Time
     private long ShareBytes => options.SendQueuesBytesMax / Math.Max(2, peers?.Invoke() ?? 0);
 
     /// <summary>Starts sending the waiting messages.</summary>
-    internal void OnConnected(Welcome welcome)
+    internal void OnConnected()
     {
-        _acceptsFragments = (welcome.Features & WireFeatures.Fragments) != 0;
-        _acceptsHistory = (welcome.Features & WireFeatures.Histories) != 0;
-        if (_hasWaitingHistory && _acceptsHistory == false)
-        {
-            // The peer would reset the connection. The leader repeats the messages, as after any loss.
-            _waiting.Clear();
-            _turns.Clear();
-            _waitingBytes = 0;
-        }
-
+        _isConnected = true;
         SendWaiting();
     }
 
@@ -87,14 +74,6 @@ internal sealed class PeerSender(EndpointOptions options, MessageEnds ends, Time
     /// <returns>False if the message is too large or the queue is full.</returns>
     internal bool TrySend(GroupId group, in Message message, ReadOnlySpan<WireEntry> entries)
     {
-        if (message.History is not null && _acceptsHistory != true)
-        {
-            _hasWaitingHistory = _acceptsHistory is null;
-            return _hasWaitingHistory
-                ? TryEnqueue(group, message, entries)
-                : TrySend(group, message with { History = null }, entries);
-        }
-
         // A follower would reject an empty append or a TimeoutNow that overtook the entries before it.
         bool isOrdered = message.Kind is MessageKind.AppendEntries or MessageKind.TimeoutNow;
         if (entries.IsEmpty && !(isOrdered && _waiting.ContainsKey(group)))
@@ -168,8 +147,7 @@ internal sealed class PeerSender(EndpointOptions options, MessageEnds ends, Time
                 : _waiting.Count >= FewGroups && _waitingBytes + size > ShareBytes
         );
 
-    // For a peer that doesn't accept fragments, an append is divided between its entries instead.
-    private void Enqueue(GroupId group, Message message, ReadOnlySpan<WireEntry> entries)
+    private void Enqueue(GroupId group, in Message message, ReadOnlySpan<WireEntry> entries)
     {
         if (!_waiting.TryGetValue(group, out Queue<ArraySegment<byte>>? queue))
         {
@@ -177,39 +155,16 @@ internal sealed class PeerSender(EndpointOptions options, MessageEnds ends, Time
             _turns.Enqueue(group);
         }
 
-        (int first, long bytes) = (0, 0);
-        for (int next = 0; next < entries.Length && _acceptsFragments == false; next++)
-        {
-            if (next > first && bytes + entries[next].Payload.Length > _window.Step)
-            {
-                LogIndex last = message.Previous.Index + (ulong)(next - first);
-                queue.Enqueue(Encode(group, message.ClippedTo(last, bytes), entries[first..next]));
-                message = message with
-                {
-                    Entry = new EntryId(message.EntriesTerm, last),
-                    Bytes = Math.Max(0, message.Bytes - bytes),
-                };
-                (first, bytes) = (next, 0);
-            }
-
-            bytes += entries[next].Payload.Length;
-        }
-
-        queue.Enqueue(Encode(group, message, entries[first..]));
-    }
-
-    // If the connection ends first, the garbage collector frees the buffer.
-    private ArraySegment<byte> Encode(GroupId group, in Message message, ReadOnlySpan<WireEntry> entries)
-    {
+        // If the connection ends first, the garbage collector frees the buffer.
         byte[] buffer = NetworkBuffers.Pool.Rent((int)MessageCodec.GetSizeMax(message, entries));
         int length = MessageCodec.Write(buffer, group, message, entries, ends);
         _waitingBytes += length;
-        return new ArraySegment<byte>(buffer, 0, length);
+        queue.Enqueue(new ArraySegment<byte>(buffer, 0, length));
     }
 
     private void SendWaiting()
     {
-        if (_acceptsFragments is null || _turns.Count == 0)
+        if (!_isConnected || _turns.Count == 0)
         {
             return;
         }
@@ -241,7 +196,7 @@ internal sealed class PeerSender(EndpointOptions options, MessageEnds ends, Time
     {
         ArraySegment<byte> message = _waiting[group].Peek();
         int offset = _partial.Group == group ? _partial.Offset : 0;
-        int limit = _acceptsFragments == true ? (int)Math.Min(_window.Step, WireLimits.FragmentBytesMax) : int.MaxValue;
+        int limit = (int)Math.Min(_window.Step, WireLimits.FragmentBytesMax);
         int length = Math.Min(message.Count - offset, limit);
         bool isFragment = length < message.Count;
         if (isFragment && offset != _partial.Offset)

@@ -250,6 +250,7 @@ internal static class Dialer
                     $"Cluster ID mismatch: the server belongs to cluster {welcome.Cluster}, but cluster "
                         + $"{hello.Cluster} was expected."
                 ),
+            _ when hello.Kind == ConnectionKind.Peer => OldestRelease.Check(welcome.Node, welcome.Features),
             _ => null,
         };
         return localRefusal is null ? welcome : throw new HelloRefusedException(address, localRefusal);

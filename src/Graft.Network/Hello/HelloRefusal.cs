@@ -22,6 +22,9 @@ public sealed record HelloRefusal(RefusalCode Code, ulong Said, ulong Held, stri
     /// <summary>The selected group doesn't exist. Both values are zero.</summary>
     internal const RefusalCode NoSuchGroup = (RefusalCode)15;
 
+    /// <summary>One side of a peer connection predates <see cref="OldestRelease"/>. Both values are zero.</summary>
+    internal const RefusalCode OlderRelease = (RefusalCode)16;
+
     /// <summary>Whether the refusal is transient, so the same handshake may succeed later.</summary>
     public bool IsPassing => Code is RefusalCode.Busy or RefusalCode.Draining or RefusalCode.NotReady or NodeIdInUse;
 
@@ -29,5 +32,5 @@ public sealed record HelloRefusal(RefusalCode Code, ulong Said, ulong Held, stri
     internal bool IsRoutine => Code is RefusalCode.Draining or RefusalCode.NotReady or NodeIdInUse;
 
     public override string ToString() =>
-        Code is CopiedDirectory or NodeIdInUse or NoSuchGroup ? Text : $"{Code}: {Text}";
+        Code is CopiedDirectory or NodeIdInUse or NoSuchGroup or OlderRelease ? Text : $"{Code}: {Text}";
 }

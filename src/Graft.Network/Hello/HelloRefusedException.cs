@@ -6,7 +6,11 @@ namespace Graft.Network;
 internal sealed class HelloRefusedException : IOException
 {
     internal HelloRefusedException(NodeAddress address, HelloRefusal refusal)
-        : base($"{address} rejected the connection: {refusal}")
+        : base(
+            refusal.Code == HelloRefusal.OlderRelease
+                ? $"Can't connect to {address}: {refusal}"
+                : $"{address} rejected the connection: {refusal}"
+        )
     {
         Refusal = refusal;
     }

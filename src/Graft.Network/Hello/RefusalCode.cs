@@ -1,7 +1,7 @@
 namespace Graft.Network;
 
 /// <summary>The reason that a handshake was refused. The values are part of the wire format.</summary>
-/// <remarks>Codes 13 to 15 are internal, and are declared in <see cref="HelloRefusal"/>.</remarks>
+/// <remarks>Codes 13 to 16 are internal, and are declared in <see cref="HelloRefusal"/>.</remarks>
 public enum RefusalCode : ushort
 {
     /// <summary>The handshake is malformed. Both values are zero.</summary>

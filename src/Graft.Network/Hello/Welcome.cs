@@ -34,7 +34,7 @@ internal sealed record Welcome
     /// </summary>
     public ReadOnlyMemory<byte> Proof { get; init; }
 
-    /// <summary>The acceptor's <see cref="LogExtent.Start"/>. Zero for releases up to 0.4.0.</summary>
+    /// <summary>The acceptor's <see cref="LogExtent.Start"/>. Zero if not reported.</summary>
     internal ulong Start { get; init; }
 
     /// <summary>The group that the client selected. Null if the acceptor has ignored the selection.</summary>

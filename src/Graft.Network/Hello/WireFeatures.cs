@@ -1,6 +1,6 @@
 namespace Graft.Network;
 
-/// <summary>The protocol's optional features, one bit each (docs/internals/wire-format.md, section 3).</summary>
+/// <summary>The protocol's features, one bit each (docs/internals/wire-format.md, section 3).</summary>
 internal static class WireFeatures
 {
     /// <summary>
@@ -36,7 +36,10 @@ internal static class WireFeatures
     /// </summary>
     internal const int CampaignSecondsMax = 9;
 
-    /// <summary>All features that this build supports.</summary>
-    internal const ulong All =
+    /// <summary>The features of <see cref="OldestRelease"/>. A peer that lacks any of them is refused.</summary>
+    internal const ulong Required =
         ReportsDurable | Fragments | BoundSessions | CommandContracts | Histories | LongCampaigns;
+
+    /// <summary>All features that this build supports. It announces the required ones too, for 0.6.0.</summary>
+    internal const ulong All = Required;
 }

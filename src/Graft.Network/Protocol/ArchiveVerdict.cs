@@ -33,11 +33,10 @@ internal sealed record ArchiveVerdict(ArchiveState State, string Location)
         };
 
     /// <summary>
-    /// Whether a node archives the <c>graft run</c> application's data. Nodes of <c>graft start</c> and of version
-    /// 0.2.0 archive only their own SQL database, which the application doesn't use.
+    /// Whether a node archives the <c>graft run</c> application's data. Nodes of <c>graft start</c> archive only
+    /// their own SQL database, which the application doesn't use.
     /// </summary>
-    internal static bool ArchivesProgram(NodeVitals node) =>
-        node.Program.Length > 0 && node.ArchiveReadBack is not null;
+    internal static bool ArchivesProgram(NodeVitals node) => node.Program.Length > 0;
 
     /// <param name="nodes">The vitals of the members that responded.</param>
     internal static ArchiveVerdict Of(IReadOnlyList<NodeVitals> nodes)
@@ -53,8 +52,8 @@ internal sealed record ArchiveVerdict(ArchiveState State, string Location)
             return new(ArchiveState.Failing, first.Archive)
             {
                 Why =
-                    "Some nodes archive only their own SQL database, and not the application's data. Upgrade them to "
-                    + "version 0.3.0 and start them with graft run, or remove their archive setting.",
+                    "Some nodes archive only their own SQL database, and not the application's data. Start them with "
+                    + "graft run, or remove their archive setting.",
             };
         }
 
@@ -83,12 +82,6 @@ internal sealed record ArchiveVerdict(ArchiveState State, string Location)
                         + "leader. Start all nodes with the same --archive."
                 )
             : isVerified ? (ArchiveState.Verified, "")
-            : withData.Any(static node => node.Archive.Length > 0 && node.ArchiveReadBack is null)
-                ? (
-                    ArchiveState.Unverifiable,
-                    "Nodes older than version 0.3.0 don't read the archive back. Upgrade them, and use graft archive "
-                        + "verify until then."
-                )
             : (
                 ArchiveState.Unverified,
                 "The uploads haven't been read back yet. This takes a few seconds after startup, or longer for a "
@@ -120,9 +113,6 @@ internal enum ArchiveState
 
     /// <summary>No problem is known, but no restore point is verified.</summary>
     Unverified,
-
-    /// <summary>Like <see cref="Unverified"/>, because the nodes' version doesn't verify.</summary>
-    Unverifiable,
 
     /// <summary>The newest writes can't be restored, or a node can't use the archive.</summary>
     Failing,

@@ -50,10 +50,7 @@ public sealed record GroupInfo(
     /// </summary>
     public long SessionClock { get; init; }
 
-    /// <summary>
-    /// The active state machine version. Only nodes receive it. Releases up to 0.2.0 can't parse a response with a
-    /// version, which keeps them from joining a group whose log they couldn't read.
-    /// </summary>
+    /// <summary>The active state machine version. Only nodes receive it.</summary>
     internal int ActiveVersion { get; init; }
 
     /// <summary>Serializes the response to its wire format.</summary>

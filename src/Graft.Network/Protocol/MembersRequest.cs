@@ -59,7 +59,7 @@ public sealed record MembersRequest(MembershipChange Change, LogIndex? Expected 
 
     /// <summary>
     /// Whether the default group's leader applies the change to all groups. The response is then a
-    /// <c>ChangeOutcome</c>. Releases up to 0.3.0 reject such a request as malformed.
+    /// <c>ChangeOutcome</c>.
     /// </summary>
     internal bool AllGroups { get; init; }
 

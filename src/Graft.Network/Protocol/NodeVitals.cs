@@ -123,7 +123,7 @@ public sealed record NodeVitals
 
     /// <summary>
     /// The names of the databases that the application was started with, separated by slashes. Each name is prefixed
-    /// with <c>+</c> if this machine has the file, and with <c>-</c> otherwise. Empty for nodes of version 0.2.0.
+    /// with <c>+</c> if this machine has the file, and with <c>-</c> otherwise.
     /// </summary>
     internal string ProgramDatabases { get; init; } = "";
 
@@ -145,7 +145,7 @@ public sealed record NodeVitals
     /// <summary>The number of webhooks whose host this node may not call.</summary>
     internal long? WebhooksNotAllowed { get; init; }
 
-    /// <summary>Whether the node rejects writes for lack of disk space. False before 0.4.0.</summary>
+    /// <summary>Whether the node rejects writes for lack of disk space.</summary>
     internal bool IsDiskFull { get; init; }
 
     /// <summary>The sequence number of the application's last run on this machine.</summary>
@@ -154,10 +154,10 @@ public sealed record NodeVitals
     /// <summary>How many database files on this machine have contents that the cluster may lack.</summary>
     internal long? ProgramUnreplicatedFiles { get; init; }
 
-    /// <summary>The newest version of the page group's commands that the node can apply. Null before 0.3.0.</summary>
+    /// <summary>The newest version of the page group's commands that the node can apply.</summary>
     internal long? ProgramRules { get; init; }
 
-    /// <summary>The application's state on this machine. Null if there is no application, and before 0.3.0.</summary>
+    /// <summary>The application's state on this machine. Null if there is no application.</summary>
     internal ProgramState? ProgramState { get; init; }
 
     /// <summary>How many times the application has failed on this machine since the node started.</summary>
@@ -205,7 +205,7 @@ public sealed record NodeVitals
     /// <summary>The number of holders from which this node has taken the write lock as the leader.</summary>
     internal long? WriteLockYields { get; init; }
 
-    /// <summary>The facts that only health rules read. Empty before 0.4.0.</summary>
+    /// <summary>The facts that only health rules read.</summary>
     internal FactSet Facts { get; init; } = FactSet.Empty;
 
     /// <summary>The node's wall-clock time.</summary>
@@ -217,19 +217,19 @@ public sealed record NodeVitals
     /// <summary>The size of the data disk, in bytes.</summary>
     public long? DiskSize { get; init; }
 
-    /// <summary>How much data can be added before the disk counts as full. Null before 0.4.0.</summary>
+    /// <summary>How much data can be added before the disk counts as full.</summary>
     internal long? DiskGrowth { get; init; }
 
     /// <summary>Whether that is less than a tenth of the data.</summary>
     internal bool IsDiskLow { get; init; }
 
-    /// <summary>What uses the disk, such as <c>data 90 MB, log 67 MB</c>. Empty before 0.4.0.</summary>
+    /// <summary>What uses the disk, such as <c>data 90 MB, log 67 MB</c>.</summary>
     internal string DiskHolders { get; init; } = "";
 
     /// <summary>The size of the database files, in bytes.</summary>
     public long? DatabaseBytes { get; init; }
 
-    /// <summary>The size of the log, in bytes. Nodes up to 0.4.0 include preallocated space.</summary>
+    /// <summary>The size of the log, in bytes.</summary>
     public long? LogBytes { get; init; }
 
     /// <summary>The period over which <see cref="Commits"/> and the latencies were measured.</summary>

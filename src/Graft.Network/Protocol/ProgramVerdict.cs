@@ -43,9 +43,8 @@ internal sealed record ProgramVerdict(string Name, NodeVitals? Active)
         return verdict;
     }
 
-    /// <summary>Returns a machine's state. Version 0.2.0 reports only whether the process is running.</summary>
-    internal static ProgramState StateOf(NodeVitals node) =>
-        node.ProgramState ?? (node.IsProgramUp == true ? ProgramState.Up : ProgramState.Standby);
+    /// <summary>Returns a machine's state.</summary>
+    internal static ProgramState StateOf(NodeVitals node) => node.ProgramState ?? ProgramState.Standby;
 
     /// <summary>Returns a machine's state as it appears in JSON.</summary>
     internal static string KeyOf(ProgramState state) =>

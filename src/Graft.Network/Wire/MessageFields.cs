@@ -29,6 +29,6 @@ internal enum MessageFields : ushort
     /// <summary>The cluster, if different from the one in the handshake.</summary>
     Cluster = 1 << 13,
 
-    /// <summary>Sent only to a peer with <see cref="WireFeatures.Histories"/>.</summary>
+    /// <summary>A leader's history of terms.</summary>
     History = 1 << 14,
 }

@@ -77,7 +77,7 @@ internal sealed class DatabasesApi(ClusterView cluster, CancellationToken closin
         var response = new JsonObject
         {
             ["databases"] = new JsonArray([.. all.Select(Describe)]),
-            ["limit"] = Lifecycle.CountMax,
+            ["limit"] = GroupNames.CountMax,
         };
         if (exchange.Parameters.Has("capacity"))
         {
@@ -102,7 +102,7 @@ internal sealed class DatabasesApi(ClusterView cluster, CancellationToken closin
 
         return new JsonObject
         {
-            ["databases"] = Math.Min(Lifecycle.CountMax, Lifecycle.Capacity),
+            ["databases"] = Math.Min(GroupNames.CountMax, Lifecycle.Capacity),
             ["load_size"] = cluster.Options.LoadBytesMax,
             ["creation_problem"] = await Lifecycle.FindCreationProblemAsync(exchange.Timeout, exchange.Aborted),
             ["extensions"] = extensions,

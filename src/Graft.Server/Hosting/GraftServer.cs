@@ -183,7 +183,6 @@ public sealed partial class GraftServer : IAsyncDisposable
             IsStarting = () => accounts.IsStarting,
             WithSender = machine.WithSender,
             HasAgreed = () => machine.IsPastAgreement,
-            SetMixedCluster = mixed => machine.Bootstrap.MixedCluster = mixed,
             ChangesLibrary = machine.LeavesOtherLibrary,
             FindDamage = () => machine.StructuralDamage,
             SharesReaders = true,
@@ -366,7 +365,6 @@ public sealed partial class GraftServer : IAsyncDisposable
         }
 
         first?.End();
-        seams.SetMixedCluster(_bootstrap?.MixedCluster);
         Databases?.Attach(_node);
         _archive?.Begin(_node);
 

@@ -34,12 +34,6 @@ internal sealed record ServerDependencies
     /// <summary>Whether the cluster has agreed on the engine configuration, as far as this node knows.</summary>
     internal Func<bool> HasAgreed { get; init; } = static () => true;
 
-    /// <summary>
-    /// Receives <see cref="BootstrapCoordinator.MixedCluster"/> before <see cref="Database"/> is called, because
-    /// the database's first request proposes the engine and the replication mode.
-    /// </summary>
-    internal Action<MixedCluster?> SetMixedCluster { get; init; } = static _ => { };
-
     /// <summary>Whether a command switches to another SQLite library, so the archive needs a base snapshot.</summary>
     internal Func<ReadOnlyMemory<byte>, bool> ChangesLibrary { get; init; } = static _ => false;
 

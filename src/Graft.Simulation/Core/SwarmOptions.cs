@@ -142,8 +142,7 @@ internal sealed class SwarmOptions
             DiskStallTimeout = DiskStall,
             RestAfter = RestAfter,
             CampaignTimeMax = CampaignTimeMax,
-            WaitsOutCampaigns = static _ => true,
-            ComparesHistory = static _ => true,
+            RecordsHistory = true,
         };
 
     public override string ToString()

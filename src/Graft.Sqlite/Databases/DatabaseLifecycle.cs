@@ -22,12 +22,6 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
     /// <summary>The number of named databases for which this node has enough file descriptors.</summary>
     internal int DescriptorCapacity { get; set; } = int.MaxValue;
 
-    /// <summary>The number of named databases that the cluster allows, as far as this node knows.</summary>
-    internal int CountMax => IsLegacy ? GroupNames.LegacyCountMax : GroupNames.CountMax;
-
-    // A new cluster agrees on the newest rule set before its first creation, unless it has a node of 0.5.0.
-    private bool IsLegacy => host.Default.AgreedRules is { HasUniqueDatabaseIds: false };
-
     /// <summary>The number of named databases for which this node has enough file descriptors and memory.</summary>
     internal int Capacity => Math.Min(DescriptorCapacity, host.Memory.OfThisNode);
 
@@ -64,7 +58,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         var attempts = new Attempts(host.Node.Runtime.Clock, timeout, cancellation);
         await ThrowIfUnsupportedAsync(attempts);
         int count = Registry.List().Count;
-        if (count < CountMax && count >= DescriptorCapacity && Registry.Find(name) is null)
+        if (count < GroupNames.CountMax && count >= DescriptorCapacity && Registry.Find(name) is null)
         {
             throw new DatabaseException(
                 DatabaseError.LimitReached,
@@ -74,7 +68,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         }
 
         if (
-            count < CountMax
+            count < GroupNames.CountMax
             && Registry.Find(name) is null
             && await host.Memory.FindProblemAsync(count + 1) is { } shortage
         )
@@ -136,8 +130,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
                     throw new DatabaseException(
                         DatabaseError.LimitReached,
                         $"The database '{name}' can't be created, because the cluster has reached its limit of "
-                            + $"{CountMax} named databases. Drop one first"
-                            + (IsLegacy ? $", or finish the upgrade to raise the limit to {GroupNames.CountMax}." : ".")
+                            + $"{GroupNames.CountMax} named databases. Drop one first."
                     );
                 default:
                     await WaitForDropAsync(id, attempts);
@@ -270,14 +263,7 @@ internal sealed class DatabaseLifecycle(DatabaseHost host)
         try
         {
             await attempts.RetryAsync(async () =>
-                creation = await Registry.CreateAsync(
-                    name,
-                    request,
-                    settings,
-                    attempts.Left,
-                    attempts.Cancellation,
-                    IsLegacy
-                )
+                creation = await Registry.CreateAsync(name, request, settings, attempts.Left, attempts.Cancellation)
             );
             if (creation is { Outcome: GroupCreationOutcome.Created or GroupCreationOutcome.NameTaken, Id: var id })
             {

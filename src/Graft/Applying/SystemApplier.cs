@@ -179,7 +179,7 @@ internal sealed class SystemApplier
             case NameCommand.Form:
                 return ChangeNames(outcome, envelope.WallTicks, command);
             case ContractCommand.Form when ContractCommand.TryRead(command) is { } record:
-                // The snapshot format with contracts implies bound sessions, which every member now supports.
+                // The snapshot format with contracts implies bound sessions.
                 StartBinding();
                 State.Contracts = State.Contracts.With(record.Node, record.Contract);
                 break;
@@ -278,7 +278,7 @@ internal sealed class SystemApplier
 
         if (State.Groups.Names is var names && names != before)
         {
-            // The snapshot format with names implies bound sessions, which every member now supports.
+            // The snapshot format with names implies bound sessions.
             StartBinding();
             Rows?.MarkChanged(new StateKey(StateRowKind.GroupNames));
             _host.NamesChanged(names);

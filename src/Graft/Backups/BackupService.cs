@@ -34,9 +34,6 @@ internal sealed class BackupService(NodeRuntime runtime, CancellationToken stopp
     internal string RestoredFrom { get; init; } = "";
 
     /// <summary>Encodes the request that starts a download.</summary>
-    /// <remarks>
-    /// Nodes before 0.4.0 reject <c>willConfirm</c> as malformed, and nodes before 0.5.0 the later flags.
-    /// </remarks>
     internal static byte[] EncodeStart(
         bool allowStale,
         TimeSpan readTimeout,

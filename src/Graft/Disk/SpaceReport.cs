@@ -22,7 +22,7 @@ internal readonly record struct SpaceReport(
     private const int FlagsAt = 3 * sizeof(long);
     private const int UsageAt = FlagsAt + 1 + sizeof(ushort);
 
-    /// <summary>Stands for a member that stores no commands, or whose release doesn't report its space.</summary>
+    /// <summary>Stands for a member that stores no commands, or that doesn't report its space.</summary>
     internal static SpaceReport Unlimited => new(DiskBudget.Unlimited, 0, DiskBudget.Unlimited, false, false);
 
     /// <summary>Parses the output of <see cref="Encode"/>, and ignores later fields. Null if malformed.</summary>

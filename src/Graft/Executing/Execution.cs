@@ -20,7 +20,7 @@ internal readonly record struct Execution(
 
     /// <summary>
     /// Whether the log and the session keep the result for a retry even if it is large. The result and the effects must
-    /// fit in 4 MiB. Nodes of release 0.3.0 would drop such a result, so none of them may be a member.
+    /// fit in 4 MiB.
     /// </summary>
     internal bool RetainsResult { get; init; }
 

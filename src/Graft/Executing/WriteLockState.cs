@@ -15,6 +15,6 @@ internal enum WriteLockState : byte
     /// <summary>The leader changed, or lost contact with the transaction's node.</summary>
     Lost = 4,
 
-    /// <summary>Another transaction was still ahead at <see cref="LockRequest.BusyAt"/>. Added in 0.6.0.</summary>
+    /// <summary>Another transaction was still ahead at <see cref="LockRequest.BusyAt"/>.</summary>
     Busy = 5,
 }

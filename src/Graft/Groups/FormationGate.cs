@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Text;
 using Graft.Consensus;
 using Graft.Network;
 using Graft.Storage;
@@ -19,19 +18,14 @@ internal sealed class FormationGate
     private const int BytesMax = 64 << 10;
 
     private readonly IDisk _disk;
-
-    // The addresses of the nodes that count as voters only because their role is unknown.
-    private readonly HashSet<string> _presumed = new(StringComparer.Ordinal);
     private volatile int _expected;
 
     internal FormationGate(IDisk disk)
     {
         _disk = disk;
-        ReadOnlySpan<byte> content = disk.ReadIfExists(File, BytesMax);
-        if (BinaryPrimitives.TryReadInt32LittleEndian(content, out int stored))
+        if (BinaryPrimitives.TryReadInt32LittleEndian(disk.ReadIfExists(File, BytesMax), out int stored))
         {
             _expected = stored;
-            _presumed.UnionWith(Encoding.UTF8.GetString(content[sizeof(int)..]).Split('\n'));
         }
     }
 
@@ -42,29 +36,17 @@ internal sealed class FormationGate
     internal int VotersMin => _expected is > 0 and var expected ? new MajorityQuorum(expected).Size : 0;
 
     /// <summary>Stores the number of voters that a cluster expects. Call before bootstrapping the cluster.</summary>
-    /// <param name="disk">The data directory.</param>
-    /// <param name="voters">The number of voters, including the presumed ones.</param>
-    /// <param name="presumed">The addresses of the nodes that may turn out to be learners.</param>
-    internal static void Expect(IDisk disk, int voters, params IEnumerable<string> presumed)
+    internal static void Expect(IDisk disk, int voters)
     {
         if (voters > 1)
         {
-            byte[] content = [.. new byte[sizeof(int)], .. Encoding.UTF8.GetBytes(string.Join('\n', presumed))];
+            byte[] content = new byte[sizeof(int)];
             BinaryPrimitives.WriteInt32LittleEndian(content, voters);
             disk.ReplaceRootFile(File, content);
         }
         else
         {
             disk.DeleteRootFile(File);
-        }
-    }
-
-    /// <summary>Stops waiting for a presumed voter. Must not overlap with itself or <see cref="Open"/>.</summary>
-    internal void RecordLearner(string address)
-    {
-        if (IsForming && _presumed.Remove(address))
-        {
-            _expected--;
         }
     }
 

@@ -46,7 +46,7 @@ internal sealed class MemberContracts(
         );
 
     /// <summary>Whether readiness must wait for <see cref="RecordAsync"/>. Thread-safe.</summary>
-    internal bool IsPending(GroupView view) => _refusal is null && IsOutdated(view) && !AwaitsUpgrade(view);
+    internal bool IsPending(GroupView view) => _refusal is null && IsOutdated(view);
 
     /// <summary>Whether <see cref="RecordAsync"/> is necessary and may succeed. Thread-safe.</summary>
     internal bool IsDue(GroupView view, LogIndex processed) =>
@@ -55,8 +55,7 @@ internal sealed class MemberContracts(
         && view.Leader is not null
         && view.IsMembershipApplied
         && processed.Value >= Volatile.Read(ref _recordedAt)
-        && !intake.LacksVoters
-        && !AwaitsUpgrade(view);
+        && !intake.LacksVoters;
 
     /// <summary>Tries to record this node's contract. Thread-safe.</summary>
     internal async Task RecordAsync(CancellationToken cancellationToken)
@@ -136,27 +135,15 @@ internal sealed class MemberContracts(
                 or RejectReason.TooLarge
                 or RejectReason.DiskFull;
 
-    // A follower may not know the features of all members, so the leader decides.
-    private bool AwaitsUpgrade(GroupView view) =>
-        applier.State.Contracts.IsEmpty && view.Membership.Members.ToArray().Any(member => Supports(member) == false);
-
-    // After the first record, an older release can't be a member anyway, so a member that is down doesn't matter.
     private RejectedException? ValidateRecord(PendingWrite write) =>
         _own is not null
         && ContractCommand.TryRead(write.Command.Span) is { } record
         && core.Membership.Contains(record.Node)
-        && (
-            !applier.State.Contracts.IsEmpty
-            || (!intake.LacksVoters && core.Membership.Members.ToArray().All(member => Supports(member) == true))
-        )
             ? null
             : new RejectedException(
                 RejectReason.MembersRefused,
-                $"{group} records the command contracts only of its members, and only once all members support them."
+                $"{group} records the command contracts only of its members."
             );
-
-    private bool? Supports(Member member) =>
-        member.Id == _self ? true : services.Peers.Supports(member.Id, WireFeatures.CommandContracts);
 
     private RejectedException? ValidateCommand(ReadOnlySpan<byte> command, Instant now)
     {

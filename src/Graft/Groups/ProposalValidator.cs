@@ -12,7 +12,6 @@ internal sealed class ProposalValidator(
     GroupMembers members,
     GroupSpace space,
     SpaceAdmission admission,
-    SessionBinding binding,
     MemberContracts contracts
 )
 {
@@ -23,12 +22,8 @@ internal sealed class ProposalValidator(
     internal MemberContracts Contracts => contracts;
 
     /// <summary>Returns the rejection, or null if the write may be appended.</summary>
-    /// <remarks>Also sets <see cref="PendingWrite.BindsSession"/>, which depends on the current members.</remarks>
-    internal RejectedException? Validate(PendingWrite write, Instant now)
-    {
-        write.BindsSession = binding.Binds(write);
-        return FindRejection(write, now) ?? contracts.Validate(write, now);
-    }
+    internal RejectedException? Validate(PendingWrite write, Instant now) =>
+        FindRejection(write, now) ?? contracts.Validate(write, now);
 
     private RejectedException? FindRejection(PendingWrite write, Instant now) =>
         write.Form == WriteForm.SkipEntry && poison.ValidateSkip(write.Command.Span) is { } reason

@@ -129,7 +129,7 @@ internal sealed class WriteIntake : IResumingGroup
     /// <summary>Whether a new cluster is still waiting for a majority of its expected voters.</summary>
     internal bool LacksVoters => _settings.Formation?.Admits(_view.Now.Membership) == false;
 
-    // A client's session would get no owner yet (SessionBinding). The nodes need their own sessions for the setup.
+    // A client's session waits like its commands. The nodes need their own sessions for the setup.
     private bool AwaitsVoters(WriteForm form, ReadOnlyMemory<byte> command, in WriteOptions options) =>
         form == WriteForm.OpenSession
             ? options.Sequence != 0 && options.Sequence != Origin.Nodes

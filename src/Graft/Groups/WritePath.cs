@@ -39,8 +39,7 @@ internal sealed record WritePath(
     {
         var space = new GroupSpace(this);
         var admission = new SpaceAdmission(Services, Core, space, Appended, Applier);
-        var binding = new SessionBinding(Core, Applier, Services.Peers, Intake);
         var contracts = new MemberContracts(Services, Settings.Group, Core, Apply, Applier, Intake);
-        return new(Settings.Group, Core, Log, Applier, Poison, Members, space, admission, binding, contracts);
+        return new(Settings.Group, Core, Log, Applier, Poison, Members, space, admission, contracts);
     }
 }

@@ -42,7 +42,7 @@ internal sealed class WriteResolver(WritePath path, GroupReads reads, PublishedV
     internal async ValueTask<ResolvedWrite> ResolveAsync(WriteId write, TimeSpan timeout)
     {
         TimeSpan allowed = timeout > TimeSpan.Zero ? timeout : path.Settings.DefaultTimeout;
-        if (write.Session == 0 && write.Entry != EntryId.Zero && !Issues(write.Origin))
+        if (write.Session == 0 && write.Entry != EntryId.Zero && write.Origin != Origin.Value)
         {
             throw UnknownOutcomeException.OfOtherOrigin(write);
         }
@@ -69,13 +69,6 @@ internal sealed class WriteResolver(WritePath path, GroupReads reads, PublishedV
             );
         }
     }
-
-    // Only releases up to 0.4.0 issue IDs without an origin.
-    private bool Issues(ulong origin) =>
-        origin == 0 ? view.Now.Membership.Members.ToArray().Any(IsOlderRelease) : origin == Origin.Value;
-
-    private bool IsOlderRelease(Member member) =>
-        path.Services.Peers.Supports(member.Id, WireFeatures.BoundSessions) == false;
 
     // Whether the exception states the outcome of the write itself, rather than a failure of the lookup.
     private static bool IsVerdict(GraftException exception, in WriteId write) =>

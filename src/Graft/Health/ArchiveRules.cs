@@ -74,8 +74,7 @@ internal static class ArchiveRules
             yield return Archives
                 .Failing(
                     $"the archive of {MemberText.Names(others)} doesn't contain the application's data",
-                    "only graft run of version 0.3.0 or later archives it. Upgrade these nodes, or remove their "
-                        + "archive setting"
+                    "only graft run archives it. Start these nodes with graft run, or remove their archive setting"
                 )
                 .Announced(Headline);
             yield break;
@@ -104,16 +103,9 @@ internal static class ArchiveRules
         }
 
         var archive = ArchiveVerdict.Of(facts.Vitals);
-        if (archive.State is ArchiveState.Unverified or ArchiveState.Unverifiable)
+        if (archive.State == ArchiveState.Unverified)
         {
-            // Nodes that can't verify must not fail the check, because rolling upgrades wait for it.
-            ConditionState state =
-                archive.State == ArchiveState.Unverified ? ConditionState.Unknown : ConditionState.Warning;
-            yield return Unverified.In(
-                state,
-                $"the archive in {archive.Location} is not verified yet",
-                archive.Why
-            ) with
+            yield return Unverified.Unknown($"the archive in {archive.Location} is not verified yet", archive.Why) with
             {
                 Hint = "",
             };

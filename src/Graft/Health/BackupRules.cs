@@ -72,7 +72,7 @@ internal static class BackupRules
             yield break;
         }
 
-        // A backup isn't announced by embedded nodes or older releases, or to members that are down.
+        // A backup isn't announced by embedded nodes, or to members that are down.
         string silent = age <= limit ? "" : MemberText.Names(facts.Members.Where(static each => each.Vitals is null));
         string reason = (age, silent) switch
         {

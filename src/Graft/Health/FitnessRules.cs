@@ -16,8 +16,8 @@ internal static class FitnessRules
     internal static readonly ConditionKind SlowVoter = new(
         "slow-voter",
         HealthQuestion.Write,
-        "A voter's fsyncs are too slow for an election: they take longer than the election timeout and, unless a "
-            + "voter runs 0.4.0 or older, longer than about 2 seconds.",
+        "A voter's fsyncs are too slow for an election: they take longer than the election timeout, and longer than "
+            + "about 2 seconds.",
         "[Use a faster or less busy disk](slow.md#disk-latency), or raise `--election-timeout`."
     );
 
@@ -30,7 +30,7 @@ internal static class FitnessRules
 
     internal static readonly Fact IsDraining = new("draining");
 
-    /// <summary>The disk's steady fsync latency. Every node reports this from release 0.5.0 on.</summary>
+    /// <summary>The disk's steady fsync latency.</summary>
     internal static readonly Fact FsyncTicks = new("fsync-time");
 
     /// <summary>Names the groups that have halted on this node, and that run on no other node either.</summary>
@@ -59,7 +59,6 @@ internal static class FitnessRules
             };
         }
 
-        bool campaignsLengthen = voters.TrueForAll(static each => FsyncTicks.Number(each.Vitals) is not null);
         foreach ((MemberFacts member, NodeVitals vitals) in voters)
         {
             var fsync = new TimeSpan(FsyncTicks.Number(vitals) ?? 0);
@@ -73,7 +72,7 @@ internal static class FitnessRules
                     Hint = "",
                 };
             }
-            else if (voters.Count > 1 && (fsync > FsyncMax || !campaignsLengthen) && fsync > ElectionTimeoutOf(vitals))
+            else if (voters.Count > 1 && fsync > FsyncMax && fsync > ElectionTimeoutOf(vitals))
             {
                 yield return SlowVoter
                     .Failing(

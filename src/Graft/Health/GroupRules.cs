@@ -52,7 +52,7 @@ internal static class GroupRules
             ? successor.Member.Name
             : null;
 
-    // A follower's record may be outdated, so it counts only if the leader's release may not know of such records.
+    // A follower's record may be outdated, so only the leader's counts.
     private static IEnumerable<Condition> FindPending(ClusterFacts facts)
     {
         if (facts.Default.View is not { } view || facts.Find(view.Leader)?.Vitals is not { } leader)
@@ -67,17 +67,6 @@ internal static class GroupRules
                 Summary = reason,
                 Hint = "keep removed nodes running until the membership change is complete",
             };
-        }
-        else if (
-            facts
-                .Vitals.Where(each => each.Version != leader.Version)
-                .Select(PendingChange.Text)
-                .OfType<string>()
-                .FirstOrDefault() is
-            { } recorded
-        )
-        {
-            yield return Pending.Warning(recorded, "upgrade the leader, or repeat the graft member command");
         }
     }
 

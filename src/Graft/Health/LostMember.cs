@@ -43,7 +43,7 @@ internal static class LostMember
             );
         }
 
-        // Up to release 0.3.0, the new node joins as an additional voter.
+        // The new node won't remove the old member itself, for example because it is already a voter.
         if (successor is not null)
         {
             string when = isAwaited || Votes(successor) || !Votes(member) ? "" : "once the new node is a voter, ";

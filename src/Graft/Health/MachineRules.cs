@@ -58,9 +58,6 @@ internal static class MachineRules
 
     internal static readonly RuleSet Rules = new(Evaluate, [Disk, Stall, Flush, Memory, Clocks]);
 
-    // The default size of a log segment. With less free space, a node of any release can't extend its log.
-    private const long SegmentBytes = 64 << 20;
-
     // No budget can stop a committed statement, which may hold 2 GiB (EntryMeter.MemoryBytes). The node needs the rest.
     private const long StatementReplicationBytesMin = 3L << 30;
 
@@ -74,7 +71,9 @@ internal static class MachineRules
             each.Vitals is { DiskFree: not null } or { IsDiskFull: true } or { IsDiskLow: true }
         );
         disks.Sort(static (one, other) => (one.Vitals.DiskFree ?? 0).CompareTo(other.Vitals.DiskFree ?? 0));
-        List<ClusterFacts.Report> low = disks.FindAll(static each => DiskVerdict.IsLow(each.Vitals));
+
+        // Free space says little, because a node uses what is free and reclaims it when needed.
+        List<ClusterFacts.Report> low = disks.FindAll(static each => each.Vitals.IsDiskFull || each.Vitals.IsDiskLow);
         foreach ((MemberFacts member, NodeVitals vitals) in low)
         {
             yield return OfLowDisk(member, vitals);
@@ -177,7 +176,7 @@ internal static class MachineRules
         string usage =
             (largest is null ? "" : $". Largest databases: {largest}")
             + (vitals.DiskHolders.Length > 0 ? $". Disk usage: {vitals.DiskHolders}" : "");
-        if (!DiskVerdict.IsFull(vitals))
+        if (!vitals.IsDiskFull)
         {
             const string Need = "a snapshot and a restore each need as much free space as the database uses";
             return Disk.Warning(reason, $"{Need}. Free up or add disk space{usage}").On(member);
@@ -187,7 +186,7 @@ internal static class MachineRules
         return Disk.Failing(reason, remedy) with
         {
             Member = member,
-            DisablesMember = vitals.IsDiskFull || vitals.DiskFree < SegmentBytes,
+            DisablesMember = true,
             Hint =
                 $"free up disk space on {member.Name}; a node rejects writes when its disk is full"
                 + (largest is null ? "" : $"\nlargest databases: {largest}")

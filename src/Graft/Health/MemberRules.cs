@@ -135,11 +135,12 @@ internal static class MemberRules
             command
         );
 
-        // A restart doesn't help if the member's address belongs to another cluster.
+        // A restart doesn't help if the member's address belongs to another cluster, or if its release is refused.
         bool isMisdirected = facts.Vitals.Exists(static each =>
             each.AddressConflict.Length + each.OtherCluster.Length > 0
         );
-        return down with { Duration = member.SilentFor, Hint = isMisdirected ? "" : $"{advice}: {command}" };
+        bool isExplained = isMisdirected || VersionRules.IsRefused(facts, member.Node);
+        return down with { Duration = member.SilentFor, Hint = isExplained ? "" : $"{advice}: {command}" };
     }
 
     private static Condition? OfProgress(ClusterFacts facts, MembersView view, MemberView seen, MemberFacts member)

@@ -10,7 +10,7 @@ internal sealed record PeerList(int Expected, IReadOnlyList<NodeAddress> Address
 {
     private static readonly Fact Peers = new("peers");
 
-    /// <summary>Returns null for a node that doesn't use the option, or runs release 0.4.0 or earlier.</summary>
+    /// <summary>Returns null for a node that doesn't use the option.</summary>
     internal static PeerList? Of(NodeVitals? vitals) =>
         Peers.Text(vitals)?.Split(',') is [var count, .. var addresses]
         && int.TryParse(count, CultureInfo.InvariantCulture, out int expected)

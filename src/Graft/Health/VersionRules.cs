@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Network;
 
 namespace Graft;
@@ -21,21 +22,32 @@ internal static class VersionRules
 
     internal static readonly ConditionKind OlderRelease = new(
         "older-release",
-        HealthQuestion.Restart,
-        "A node's release predates 0.4.0, and can't report all facts.",
-        "[Upgrade](upgrade.md) the node."
+        HealthQuestion.Write,
+        "A member's release is too old to share a cluster with the upgraded nodes, which refuse its connections.",
+        "[Upgrade](upgrade.md) through the release that the message names, or stop all nodes and upgrade them together."
     );
 
     internal static readonly ConditionKind Upgrade = new(
         "upgrade",
         HealthQuestion.Restart,
         "The `graft` command is newer than at least one node, and the cluster isn't ready for a rolling upgrade.",
-        "Resolve the other conditions first."
+        "Resolve the other conditions first, or take the step that the message names."
     );
 
     internal static readonly RuleSet Rules = new(Evaluate, [Versions, Library, OlderRelease, Upgrade]);
 
     private const string Help = "graft help upgrade";
+
+    // The IDs of the members that a node refuses, separated by commas.
+    private static readonly Fact Refused = new("older-peers");
+
+    /// <summary>Adds the members that a node refuses for their release to its health report.</summary>
+    internal static NodeVitals AddRefused(NodeVitals vitals, IEnumerable<NodeId> members) =>
+        Refused.Set(vitals, string.Join(',', members) is { Length: > 0 } ids ? ids : null);
+
+    /// <summary>Returns whether any node refuses a member for its release.</summary>
+    internal static bool IsRefused(ClusterFacts facts, NodeId member) =>
+        facts.Vitals.Exists(each => Refused.Text(each)?.Split(',').Contains($"{member}") == true);
 
     /// <summary>Says whether the cluster can be upgraded, and for how long a rollback remains possible.</summary>
     /// <param name="facts">The cluster.</param>
@@ -46,6 +58,24 @@ internal static class VersionRules
         List<ClusterFacts.Report> older = FindOlder(facts, offered);
         if (older.Count == 0)
         {
+            yield break;
+        }
+
+        // Only a starting server and an embedded node of an old release report no version.
+        List<ClusterFacts.Report> tooOld =
+        [
+            .. FindOlder(facts, OldestRelease.Name),
+            .. facts.Reports.Where(static each =>
+                each.Vitals.Version.Length == 0 && !EvidenceRules.IsStarting(each.Vitals)
+            ),
+        ];
+        if (tooOld.Count > 0)
+        {
+            yield return Upgrade.Warning(
+                $"a rolling upgrade to graft {offered} is not possible yet: it would refuse {MemberText.Names(tooOld)}",
+                $"a rolling upgrade must start from {OldestRelease.Name} or later, so {OldestRelease.Advice}",
+                Help
+            );
             yield break;
         }
 
@@ -72,7 +102,7 @@ internal static class VersionRules
 
     private static IEnumerable<Condition> Evaluate(ClusterFacts facts)
     {
-        // Older embedded nodes don't report their version.
+        // A starting server doesn't report its version yet.
         List<ClusterFacts.Report> known = facts.Reports.FindAll(static each => each.Vitals.Version.Length > 0);
         if (known.Exists(each => each.Vitals.Version != known[0].Vitals.Version))
         {
@@ -87,12 +117,14 @@ internal static class VersionRules
             yield return Versions.Ok($"all nodes run graft {known[0].Vitals.Version}");
         }
 
-        if (FindOlder(facts, "0.4.0") is { Count: > 0 } older)
+        foreach (MemberFacts member in facts.Members.Where(each => IsRefused(facts, each.Id)))
         {
-            yield return OlderRelease.Warning(
-                $"the files and credentials of {MemberText.Names(older)} can't be checked",
-                "releases before 0.4.0 don't report them. This doesn't prevent an upgrade"
-            );
+            string reason = $"{member.Name} runs a release before {OldestRelease.Name}, so upgraded nodes refuse it";
+            yield return OlderRelease.Failing(reason, OldestRelease.Advice, Help).Unreliable(member) with
+            {
+                Summary = reason,
+                Hint = $"{OldestRelease.Advice}: {Help}",
+            };
         }
 
         foreach (

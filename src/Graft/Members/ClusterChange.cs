@@ -5,7 +5,7 @@ namespace Graft;
 
 /// <summary>One request to change the members of all groups (docs/internals/membership.md).</summary>
 internal sealed class ClusterChange(
-    ClusterRoutes routes,
+    NodeRoutes routes,
     MembersRequest request,
     TimeSpan timeout,
     CancellationToken cancellation
@@ -19,34 +19,6 @@ internal sealed class ClusterChange(
     internal PendingEdit[] Edits { get; } = PendingEdit.ListOf(request);
 
     private TimeSpan Left => WaitTime.Clamp(_deadline - routes.Clock.Now);
-
-    /// <summary>Sends the request to the default group's leader, and again to its successor if it is lost.</summary>
-    /// <exception cref="RejectedException">No group was changed.</exception>
-    /// <exception cref="UnknownOutcomeException">The change may have started.</exception>
-    internal async Task<ChangeOutcome> RequestAsync()
-    {
-        UnknownOutcomeException? unknown = null;
-        while (true)
-        {
-            try
-            {
-                return await RequestOnceAsync();
-            }
-            catch (UnknownOutcomeException failure) when (Left > Pause)
-            {
-                unknown = failure;
-            }
-            catch (RejectedException failure) when (unknown is not null)
-            {
-                if (Left <= Pause || !WriteAttempt.IsPassing(failure.Reason))
-                {
-                    throw new UnknownOutcomeException($"{unknown.Message} A retry failed: {failure.Message}", default);
-                }
-            }
-
-            await PauseAsync();
-        }
-    }
 
     /// <summary>Has every group check the change.</summary>
     /// <returns>The default group's index, and its request unless an earlier attempt has made the change.</returns>
@@ -112,13 +84,13 @@ internal sealed class ClusterChange(
     internal async Task<ChangeOutcome> FinishAsync(
         MembershipReconciler reconciler,
         MembersChanged changed,
-        Func<Task>? afterRound = null
+        Func<Task> afterRound
     )
     {
         while (true)
         {
             await reconciler.RunRoundAsync(_deadline, cancellation);
-            await (afterRound?.Invoke() ?? Task.CompletedTask);
+            await afterRound();
             if (Edits.All(reconciler.IsFinished) || Left <= Pause)
             {
                 break;
@@ -138,26 +110,6 @@ internal sealed class ClusterChange(
             },
             pending
         );
-    }
-
-    private async Task<ChangeOutcome> RequestOnceAsync()
-    {
-        try
-        {
-            byte[] body = (request with { AllGroups = true }).Encode();
-            return ChangeOutcome.Read(
-                await routes.CallLeaderAsync(GroupRegistry.First, CallMethod.ChangeMembers, body, Left, cancellation)
-            );
-        }
-        catch (RejectedException rejection) when (rejection.Reason == RejectReason.Malformed)
-        {
-            // Releases up to 0.3.0 don't know the flag. Do the leader's work here, without a record.
-            (LogIndex index, MembersRequest? first) = await PlanAsync();
-            MembersChanged changed = first is null
-                ? new MembersChanged(index, [])
-                : await routes.RosterOf(GroupRegistry.First).ChangeAsync(first, Left, cancellation);
-            return await FinishAsync(new MembershipReconciler(routes, Edits), changed);
-        }
     }
 
     private bool IsMade(PendingEdit edit, MembersView view) =>

@@ -74,12 +74,8 @@ internal sealed class ClusterMembership(
                 hops: 0,
                 cancellation
             );
-
-            // A release that doesn't know the method has no named groups.
-            return reply.Status == ReplyStatus.Done
-                ? GroupList.TryRead(reply.Body.Span)?.Any(GroupNames.IsAssigned) ?? true
-                : !FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
-                    || failure.Reason != RejectReason.Malformed;
+            return reply.Status != ReplyStatus.Done
+                || GroupList.TryRead(reply.Body.Span)?.Any(GroupNames.IsAssigned) != false;
         }
         catch (Exception failure) when (failure is CallException or ReadFailedException)
         {
@@ -99,18 +95,13 @@ internal sealed class ClusterMembership(
     {
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(request);
-        var change = new ClusterChange(
-            _routes,
-            request,
-            timeout > TimeSpan.Zero ? timeout : requests.DefaultTimeout,
-            cancellation
-        );
-        ChangeOutcome outcome = await change.RequestAsync();
+        timeout = timeout > TimeSpan.Zero ? timeout : requests.DefaultTimeout;
+        ChangeOutcome outcome = await _routes.ChangeAllAsync(request, timeout, cancellation);
         return outcome.Pending.Length == 0
             ? outcome.Changed
             : throw new UnknownOutcomeException(
-                $"The membership change \"{string.Join(", ", change.Edits)}\" is not complete in {outcome.Pending}. "
-                    + "Keep the nodes running, and repeat the request to wait for the change.",
+                $"The membership change \"{string.Join(", ", PendingEdit.ListOf(request))}\" is not complete in "
+                    + $"{outcome.Pending}. Keep the nodes running, and repeat the request to wait for the change.",
                 default
             );
     }

@@ -12,67 +12,46 @@ internal abstract class ClusterRoutes(NodeClock clock)
     /// <summary>The longest that a query waits for a leader, so that one group can't delay the others long.</summary>
     internal static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(3);
 
+    private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
+
     internal NodeClock Clock => clock;
 
-    /// <summary>Lists the groups other than the default group, including all created before the call.</summary>
-    /// <exception cref="GraftException">The groups are unknown.</exception>
-    internal abstract Task<IReadOnlyList<GroupId>> ListGroupsAsync(
-        MembersView members,
-        Instant deadline,
-        CancellationToken cancellation
-    );
-
-    /// <summary>Returns the leader's view of the default group.</summary>
-    /// <exception cref="GraftException">No leader responded.</exception>
-    internal virtual Task<MembersView> ReadMembersAsync(Instant deadline, CancellationToken cancellation) =>
-        RosterOf(GroupRegistry.First).ListAsync(TimeoutOf(deadline), cancellation);
-
-    /// <summary>Returns a member's own view of a group, or null if the member doesn't host the group.</summary>
-    /// <exception cref="GraftException">The member didn't respond.</exception>
-    internal async Task<GroupInfo?> DescribeAsync(
-        NodeId node,
-        GroupId group,
-        Instant deadline,
+    /// <summary>Has the default group's leader change all groups, and asks its successor if it is lost.</summary>
+    /// <exception cref="RejectedException">No group was changed.</exception>
+    /// <exception cref="UnknownOutcomeException">The change may have started.</exception>
+    internal async Task<ChangeOutcome> ChangeAllAsync(
+        MembersRequest request,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
-        // A member that has listed the groups has applied their creation, so "no such group" is then final.
-        foreach (bool isFinal in new[] { false, true })
+        Instant deadline = clock.Now + timeout;
+        byte[] body = (request with { AllGroups = true }).Encode();
+        UnknownOutcomeException? unknown = null;
+        while (true)
         {
-            if (
-                isFinal
-                && await CallAsync(CallMethod.ListKnownGroups, GroupRegistry.First)
-                    is not { Status: ReplyStatus.Done or ReplyStatus.Rejected }
-            )
+            try
             {
-                break;
+                return ChangeOutcome.Read(
+                    await CallLeaderAsync(GroupRegistry.First, CallMethod.ChangeMembers, body, Left(), cancellation)
+                );
+            }
+            catch (UnknownOutcomeException failure) when (Left() > RetryPause)
+            {
+                unknown = failure;
+            }
+            catch (RejectedException failure) when (unknown is not null)
+            {
+                if (Left() <= RetryPause || !WriteAttempt.IsPassing(failure.Reason))
+                {
+                    throw new UnknownOutcomeException($"{unknown.Message} A retry failed: {failure.Message}", default);
+                }
             }
 
-            CallReply? reply = await CallAsync(CallMethod.Describe, group);
-            if (reply is { Status: ReplyStatus.Done } done && GroupInfo.TryRead(done.Body.Span) is { } info)
-            {
-                return info;
-            }
-
-            if (
-                reply is not { } failed
-                || !FailureReply.TryRead(failed.Body.Span, out FailureReply failure)
-                || failure.Reason != RejectReason.NoSuchGroup
-            )
-            {
-                break;
-            }
-
-            if (isFinal)
-            {
-                return null;
-            }
+            await Task.Delay(RetryPause, clock.Time, cancellation);
         }
 
-        throw new RejectedException(RejectReason.TimedOut, $"{node} has not reported whether it hosts the group.");
-
-        Task<CallReply?> CallAsync(ushort method, GroupId id) =>
-            TryCallAsync(node, method, id, TimeoutOf(deadline), cancellation);
+        TimeSpan Left() => WaitTime.Clamp(deadline - clock.Now);
     }
 
     internal Roster RosterOf(GroupId group) =>
@@ -131,15 +110,6 @@ internal abstract class ClusterRoutes(NodeClock clock)
         GroupId group,
         ushort method,
         byte[] body,
-        TimeSpan timeout,
-        CancellationToken cancellation
-    );
-
-    /// <summary>Makes a call without a body that the node serves itself. Returns null without a response.</summary>
-    protected abstract Task<CallReply?> TryCallAsync(
-        NodeId node,
-        ushort method,
-        GroupId group,
         TimeSpan timeout,
         CancellationToken cancellation
     );

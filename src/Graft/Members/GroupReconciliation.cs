@@ -5,7 +5,7 @@ namespace Graft;
 
 /// <summary>Decides which edits one configuration of a group lacks, and which of them must wait.</summary>
 internal sealed class GroupReconciliation(
-    ClusterRoutes routes,
+    NodeRoutes routes,
     GroupId id,
     MembersView view,
     MembersView target,

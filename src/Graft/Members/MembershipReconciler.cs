@@ -10,7 +10,7 @@ namespace Graft;
 /// </remarks>
 /// <param name="routes">Reaches the groups.</param>
 /// <param name="edits">The edits. An edit is ignored while the default group doesn't agree with it.</param>
-internal sealed class MembershipReconciler(ClusterRoutes routes, IReadOnlyList<PendingEdit> edits)
+internal sealed class MembershipReconciler(NodeRoutes routes, IReadOnlyList<PendingEdit> edits)
 {
     // Finished groups aren't queried again, so that they can quiesce while another group is stuck.
     private readonly HashSet<GroupId> _finished = [];

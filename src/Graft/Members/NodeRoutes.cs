@@ -9,9 +9,10 @@ internal sealed class NodeRoutes(NodeRuntime runtime, Endpoint endpoint, LeaderR
 {
     private NodeId Self => runtime.Identity.Node;
 
-    /// <inheritdoc/>
+    /// <summary>Lists the groups other than the default group, including all created before the call.</summary>
     /// <remarks>Omits the dependent group, which follows the default group by itself.</remarks>
-    internal override async Task<IReadOnlyList<GroupId>> ListGroupsAsync(
+    /// <exception cref="GraftException">The groups are unknown.</exception>
+    internal async Task<IReadOnlyList<GroupId>> ListGroupsAsync(
         MembersView members,
         Instant deadline,
         CancellationToken cancellation
@@ -31,9 +32,10 @@ internal sealed class NodeRoutes(NodeRuntime runtime, Endpoint endpoint, LeaderR
                 $"{members.Leader} did not list the cluster's groups."
             );
 
-    /// <inheritdoc/>
+    /// <summary>Returns the leader's view of the default group.</summary>
     /// <remarks>A deposed leader's view may be outdated, so a node that can do so confirms it with a quorum.</remarks>
-    internal override async Task<MembersView> ReadMembersAsync(Instant deadline, CancellationToken cancellation)
+    /// <exception cref="GraftException">No leader responded.</exception>
+    internal async Task<MembersView> ReadMembersAsync(Instant deadline, CancellationToken cancellation)
     {
         if (
             runtime.Find(GroupRegistry.First) is { View: { Removed: null, IsWitness: false } view } first
@@ -43,7 +45,55 @@ internal sealed class NodeRoutes(NodeRuntime runtime, Endpoint endpoint, LeaderR
             await first.ReadAsync(ReadConsistency.Linearizable, query: null, TimeoutOf(deadline), cancellation);
         }
 
-        return await base.ReadMembersAsync(deadline, cancellation);
+        return await RosterOf(GroupRegistry.First).ListAsync(TimeoutOf(deadline), cancellation);
+    }
+
+    /// <summary>Returns a member's own view of a group, or null if the member doesn't host the group.</summary>
+    /// <exception cref="GraftException">The member didn't respond.</exception>
+    internal async Task<GroupInfo?> DescribeAsync(
+        NodeId node,
+        GroupId group,
+        Instant deadline,
+        CancellationToken cancellation
+    )
+    {
+        // A member that has listed the groups has applied their creation, so "no such group" is then final.
+        foreach (bool isFinal in new[] { false, true })
+        {
+            if (
+                isFinal
+                && await CallAsync(CallMethod.ListKnownGroups, GroupRegistry.First)
+                    is not { Status: ReplyStatus.Done or ReplyStatus.Rejected }
+            )
+            {
+                break;
+            }
+
+            CallReply? reply = await CallAsync(CallMethod.Describe, group);
+            if (reply is { Status: ReplyStatus.Done } done && GroupInfo.TryRead(done.Body.Span) is { } info)
+            {
+                return info;
+            }
+
+            if (
+                reply is not { } failed
+                || !FailureReply.TryRead(failed.Body.Span, out FailureReply failure)
+                || failure.Reason != RejectReason.NoSuchGroup
+            )
+            {
+                break;
+            }
+
+            if (isFinal)
+            {
+                return null;
+            }
+        }
+
+        throw new RejectedException(RejectReason.TimedOut, $"{node} has not reported whether it hosts the group.");
+
+        Task<CallReply?> CallAsync(ushort method, GroupId id) =>
+            TryCallAsync(node, method, id, TimeoutOf(deadline), cancellation);
     }
 
     protected override IEnumerable<NodeId> ListRoutes(GroupId group)
@@ -94,7 +144,8 @@ internal sealed class NodeRoutes(NodeRuntime runtime, Endpoint endpoint, LeaderR
         }
     }
 
-    protected override async Task<CallReply?> TryCallAsync(
+    // Makes a call without a body that the node serves itself. Returns null without a response.
+    private async Task<CallReply?> TryCallAsync(
         NodeId node,
         ushort method,
         GroupId group,

@@ -5,42 +5,10 @@ using Graft.Storage;
 namespace Graft;
 
 /// <summary>Stops a node whose data directory was refused, and makes the refusal permanent. Thread-safe.</summary>
-/// <remarks>
-/// A peer of release 0.4.0 or earlier admits a copy, and then refuses the original as stale. The original knows this,
-/// because that peer had already accepted the running process. It stops, but records the peer in a file instead of
-/// marking the directory. That peer's refusals stay temporary until it accepts the node again.
-/// </remarks>
 internal sealed class DirectoryVerdicts(NodeRuntime runtime, IDisk disk, StartupHandshakeGate messages)
 {
-    private const string Prefix = "displaced-at-";
-
     private readonly Lock _gate = new();
-    private readonly SortedSet<NodeId> _olderPeers = [];
-    private readonly List<string> _displacedAt =
-    [
-        .. disk.ListFiles("").Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)),
-    ];
-
     private bool _isMarked;
-
-    internal void OnAccepted(Welcome peer)
-    {
-        lock (_gate)
-        {
-            _ = peer.Start == 0 ? _olderPeers.Add(peer.Node) : _olderPeers.Remove(peer.Node);
-            try
-            {
-                if (_displacedAt.Remove(FileOf(peer.Node)))
-                {
-                    disk.DeleteRootFile(FileOf(peer.Node));
-                }
-            }
-            catch (DiskException)
-            {
-                // The next start tries again.
-            }
-        }
-    }
 
     /// <summary>Fails the node if a refusal concerns its data directory.</summary>
     /// <param name="peer">The refusing node, or null if only its address is known.</param>
@@ -49,7 +17,7 @@ internal sealed class DirectoryVerdicts(NodeRuntime runtime, IDisk disk, Startup
     {
         NodeId by = peer ?? runtime.Identity.Node;
 
-        // A peer that doesn't know this node's release refuses a copy with EarlierLife, despite its later incarnation.
+        // Release 0.6.0 refuses a copy that isn't provisional with EarlierLife, despite its later incarnation.
         if (
             refusal.Code == HelloRefusal.CopiedDirectory
             || (refusal.Code == RefusalCode.EarlierLife && refusal.Said > refusal.Held)
@@ -88,20 +56,11 @@ internal sealed class DirectoryVerdicts(NodeRuntime runtime, IDisk disk, Startup
     {
         lock (_gate)
         {
-            if (_olderPeers.Contains(verdict.By))
-            {
-                foreach (NodeId peer in _olderPeers)
-                {
-                    disk.ReplaceRootFile(FileOf(peer), []);
-                }
-            }
-            else if (!_isMarked && !_displacedAt.Contains(FileOf(verdict.By)))
+            if (!_isMarked)
             {
                 OutdatedMarker.Write(disk, verdict);
                 _isMarked = true;
             }
         }
     }
-
-    private static string FileOf(NodeId peer) => $"{Prefix}{peer}";
 }

@@ -8,8 +8,8 @@ namespace Graft;
 /// <code>
 /// priority u32 · supported version u32 · flags u8 · transfer target u64 · pause u64, in 100 ns
 /// </code>
-/// The flags are <see cref="IsContender"/> (1), <see cref="AwaitsReadiness"/> (2) and <see cref="IsOutOfService"/> (4).
-/// Readers ignore other flags and trailing bytes.
+/// The flags are <see cref="IsContender"/> (1) and <see cref="IsOutOfService"/> (4). Flag 2 is always set: it tells a
+/// joining node of release 0.6.0 that it may decline its promotion. Readers ignore other flags and trailing bytes.
 /// </remarks>
 /// <param name="Priority">The member's <see cref="NodeOptions.LeaderPriority"/>.</param>
 /// <param name="SupportedVersion">The highest version that the member's state machine supports.</param>
@@ -26,15 +26,12 @@ internal sealed record MemberProfile(
 {
     private const int Size = 25;
 
-    /// <summary>Whether, as leader, the member lets a joining node decline its promotion. False up to 0.4.0.</summary>
-    internal bool AwaitsReadiness { get; private init; } = true;
-
     /// <summary>Whether the group works on no node, so that no node can join it.</summary>
     internal bool IsOutOfService { get; init; }
 
     /// <summary>Queries a member.</summary>
-    /// <returns>The profile, if any, and whether the member runs a release that doesn't support the query.</returns>
-    internal static async Task<(MemberProfile? Profile, bool IsOlderRelease)> QueryAsync(
+    /// <returns>Null if the member doesn't respond, or doesn't host the group.</returns>
+    internal static async Task<MemberProfile?> QueryAsync(
         Endpoint endpoint,
         NodeId member,
         GroupId group,
@@ -53,17 +50,11 @@ internal sealed record MemberProfile(
                 hops: 0,
                 cancellation
             );
-            return reply.Status == ReplyStatus.Done
-                ? (TryRead(reply.Body.Span), false)
-                : (
-                    null,
-                    FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
-                        && failure.Reason == RejectReason.Malformed
-                );
+            return reply.Status == ReplyStatus.Done ? TryRead(reply.Body.Span) : null;
         }
         catch (CallException)
         {
-            return (null, false);
+            return null;
         }
     }
 
@@ -84,7 +75,6 @@ internal sealed record MemberProfile(
             new TimeSpan((long)Math.Min(reader.ReadUInt64(), (ulong)TimeSpan.TicksPerDay))
         )
         {
-            AwaitsReadiness = (flags & 2) != 0,
             IsOutOfService = (flags & 4) != 0,
         };
         return reader.HasFailed ? null : profile;
@@ -96,7 +86,7 @@ internal sealed record MemberProfile(
         var writer = new WireWriter(body);
         writer.Write((uint)Priority);
         writer.Write((uint)SupportedVersion);
-        writer.Write((byte)((IsContender ? 1 : 0) | (AwaitsReadiness ? 2 : 0) | (IsOutOfService ? 4 : 0)));
+        writer.Write((byte)((IsContender ? 1 : 0) | 2 | (IsOutOfService ? 4 : 0)));
         writer.Write(TransferTarget.Value);
         writer.Write((ulong)Pause.Ticks);
         return body;

@@ -70,6 +70,12 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     /// <summary>A description of the addresses that another cluster also uses, or empty if there are none.</summary>
     internal string AddressConflict => _conflicts.Describe(_options.Advertised ?? _endpoint.ListenAddress, AddressOf);
 
+    /// <summary>The members that this node refuses, because they predate <see cref="OldestRelease"/>.</summary>
+    internal IEnumerable<NodeId> OlderMembers =>
+        from member in _runtime.Find(GroupRegistry.First)?.View.Membership.Members.ToArray() ?? []
+        where _endpoint.FindPeer(member.Id) is { IsPeerTooOld: true }
+        select member.Id;
+
     internal INodeGuard? Guard => _guard;
 
     public ClusterId Cluster => _runtime.Identity.Cluster;
@@ -396,7 +402,12 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
 
     void IEndpointHost.PeerRefused(NodeId node, HelloRefusal refusal)
     {
-        _runtime.Events?.LinkRefused(node, refusal);
+        // It is this node that refuses an older release. The link logs that once, as its failure.
+        if (refusal.Code != HelloRefusal.OlderRelease)
+        {
+            _runtime.Events?.LinkRefused(node, refusal);
+        }
+
         PublishUnreachable(node, refusal.Text);
         if (refusal.Code == RefusalCode.OtherCluster)
         {
@@ -431,7 +442,6 @@ internal sealed class NodeNetwork : IEndpointHost, IPeers, IAsyncDisposable
     void IEndpointHost.PeerConnected(NodeId node, Welcome welcome)
     {
         _conflicts.End(node);
-        _verdicts.OnAccepted(welcome);
         _features.Record(node, welcome.Features);
         RecordTimeout(node, welcome.ElectionTimeout);
         _startupGate.OnResponded(node);

@@ -7,9 +7,12 @@ namespace Graft;
 
 /// <summary>
 /// The <see cref="WireFeatures"/> of each peer's last handshake. They are stored in a file, so that a peer that is down
-/// isn't taken for an older release after a restart. Thread-safe.
+/// isn't taken to lack a feature after a restart. Thread-safe.
 /// </summary>
-/// <remarks>Older releases ignore the file, so unlike a log entry, it prevents no rollback.</remarks>
+/// <remarks>
+/// Only features beyond <see cref="WireFeatures.Required"/> need a check. Release 0.6.0 checks the others too, and
+/// reads this file after a rollback.
+/// </remarks>
 internal sealed class PeerFeatures
 {
     private const string File = "peer-features";

@@ -30,7 +30,7 @@ internal static class SpaceQuery
                 CancellationToken.None
             );
 
-            // Releases before 0.4.0 reject the method.
+            // A member that doesn't host the group yet must not hold back its writes.
             report = reply.Status == ReplyStatus.Done ? SpaceReport.TryRead(reply.Body.Span) : SpaceReport.Unlimited;
         }
         catch (Exception exception) when (exception is CallException or ObjectDisposedException)

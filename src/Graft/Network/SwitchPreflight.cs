@@ -7,10 +7,7 @@ namespace Graft;
 /// <summary>
 /// Checks that all members of a group can switch to effects replication, or to other extensions. Runs on any member.
 /// </summary>
-/// <remarks>
-/// A witness receives no payloads, but installs snapshots, and an older release halts at a snapshot from after the
-/// switch. So a witness only has to respond.
-/// </remarks>
+/// <remarks>A witness receives no payloads, so it only has to respond.</remarks>
 /// <param name="group">The group.</param>
 /// <param name="endpoint">The transport to other nodes.</param>
 /// <param name="clock">The node's clock.</param>
@@ -117,7 +114,7 @@ internal sealed class SwitchPreflight(GroupActor group, Endpoint endpoint, NodeC
             hops: 0,
             cancellation
         );
-        return reply.Status != ReplyStatus.Done ? "does not host the group yet, or runs an older release"
+        return reply.Status != ReplyStatus.Done ? "does not host the group yet"
             : reply.Body.IsEmpty ? null
             : Encoding.UTF8.GetString(reply.Body.Span);
     }

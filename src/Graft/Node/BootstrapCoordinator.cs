@@ -22,9 +22,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
     // cluster.
     private const int DiscoveredMax = 8;
 
-    // The formats of release 0.3.0, whose response to CheckSwitch is empty, and of 0.2.0, which fails that call.
-    private const byte UnreportedFormat = 4;
-    private const byte FormatBeforeEffects = 3;
+    // What embedded nodes report, whose formats don't depend on the release. Servers report more.
+    private const byte NoFormat = 4;
 
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(1);
@@ -90,15 +89,12 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
     /// <summary>
     /// The newest format of replicated data that this node supports. The SQLite server reports its newest rule set.
     /// </summary>
-    internal byte Format { private get; init; } = UnreportedFormat;
-
-    /// <summary>Set if this node has decided to bootstrap a cluster, and a waiting node has an older format.</summary>
-    internal MixedCluster? MixedCluster { get; private set; }
+    internal byte Format { private get; init; } = NoFormat;
 
     /// <summary>The other waiting nodes, once each, if this node has decided to bootstrap; otherwise empty.</summary>
     internal PeerProbeResult[] Others { get; private set; } = [];
 
-    // Release 0.3.0 knows nothing of backups, and yields only to a rival whose address sorts first.
+    // A restored node sorts before every empty rival. Release 0.6.0 compares the same strings.
     private string RankedAddress => _own.Backup.Length > 0 ? $" {Address}" : Address.ToString();
 
     /// <summary>Sets what the peers learn about this node. Call before <see cref="WaitAsync"/>.</summary>
@@ -203,6 +199,9 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
             unresolved.Length > 0 ? unresolved
             : restored is not null
                 ? $"{restored.Address} has restored a backup, so a voter with that backup must start the cluster."
+            : Array.Find(found, static each => each.IsOlder) is { } older
+                ? $"{older.Address} runs an older release of Graft, and couldn't join a cluster that this node "
+                    + "bootstraps. Install the same release on all nodes of a new cluster."
             : hasAll ? DescribeShortage(found[..configuredCount])
             : "";
         if (wasBootstrapping && hasAll && shortage.Length == 0 && rivals.Length == 0 && HasProbedAll(addresses))
@@ -213,8 +212,6 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                     .Where(each => each.Waiting!.Value.Life != InstanceId)
                     .DistinctBy(static each => each.Waiting!.Value.Life),
             ];
-            byte oldest = found.Select(static each => each.Format).Append(Format).Min();
-            MixedCluster = oldest < Format ? new MixedCluster(Others.Length + 1, oldest) : null;
             return (null, true);
         }
 
@@ -388,11 +385,6 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                 ProbeTimeout,
                 cancellation
             );
-            byte format =
-                check.Status == CallStatus.Failed ? FormatBeforeEffects
-                : check.Body.Span is [> UnreportedFormat and var reported, ..] ? reported
-                : UnreportedFormat;
-
             ReadOnlyMemory<byte> details = check.Status == ReplyStatus.Done ? check.Body : default;
 
             // After any other status, such as Overloaded, the peer's release is still unknown.
@@ -400,8 +392,8 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
                 ? new PeerProbeResult(address)
                 {
                     Waiting = waiting,
-                    Format = format,
-                    IsLearner = details.Span is [_, var role, ..] ? role == 1 : null,
+                    IsOlder = details.Span is not [var format, _, ..] || (format > NoFormat && format < Format),
+                    IsLearner = details.Span is [_, 1, ..],
                     Backup = details.Span is [_, _, .. var backup] ? Encoding.UTF8.GetString(backup) : "",
                 }
                 : new PeerProbeResult(address)
@@ -493,8 +485,7 @@ internal sealed class BootstrapCoordinator(INetwork network, INodeGuard? guard, 
     {
         RecordCaller(hello);
 
-        // Accept only callers that expect a waiting node. Nodes of earlier releases would mistake an accepted handshake
-        // for a member's.
+        // Accept only callers that expect a waiting node. Others would mistake an accepted handshake for a member's.
         return hello is { Kind: ConnectionKind.Call, Expected: { } expected } && expected == WaitingCall.Expected
             ? guard?.Judge(hello)
             : new HelloRefusal(RefusalCode.NotReady, 0, 0, WaitingCall.Refusal);

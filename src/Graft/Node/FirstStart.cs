@@ -87,11 +87,7 @@ internal sealed class FirstStart(IDisk disk)
         }
 
         PeerProbeResult[] peers = coordinator.Others;
-        FormationGate.Expect(
-            disk,
-            voters: 1 + peers.Count(static each => each.IsLearner != true),
-            peers.Where(static each => each.IsLearner is null).Select(static each => each.Waiting!.Value.Address)
-        );
+        FormationGate.Expect(disk, voters: 1 + peers.Count(static each => !each.IsLearner));
         if (member is { } address)
         {
             await (beforeJoin?.Invoke(address, cancellation) ?? Task.CompletedTask);

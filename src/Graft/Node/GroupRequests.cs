@@ -81,12 +81,7 @@ internal sealed class GroupRequests(
     }
 
     /// <summary>Registers a name. The group starts when the registration is applied.</summary>
-    internal async Task<GroupCreation> CreateAsync(
-        NamedGroup group,
-        bool isLegacy,
-        TimeSpan timeout,
-        CancellationToken cancellation
-    )
+    internal async Task<GroupCreation> CreateAsync(NamedGroup group, TimeSpan timeout, CancellationToken cancellation)
     {
         CallerContext.Leave();
         Instant deadline = DeadlineOf(timeout);
@@ -103,11 +98,9 @@ internal sealed class GroupRequests(
         async Task<WriteResult?> TryAsync(MembersView members)
         {
             Epoch epoch = members.Membership.Epoch;
-            NameAllocation allocation = isLegacy
-                ? NameAllocation.Legacy
-                : NameAllocation.Of(runtime.Identity.Cluster, epoch);
+            var allocation = NameAllocation.Of(runtime.Identity.Cluster, epoch);
             var command = new NameCommand(
-                isLegacy ? NameAction.Create : NameAction.Allocate,
+                NameAction.Allocate,
                 runtime.Registry.FindLastId(epoch, allocation),
                 group with
                 {

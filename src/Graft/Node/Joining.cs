@@ -204,6 +204,11 @@ internal sealed partial class Joining(
         {
             string message =
                 $"{self} failed to join {group.Id} within {options.JoinTimeout.TotalSeconds:0} s. {progress}";
+            if (endpoint.HasRefusedOlderPeer)
+            {
+                message += $" A member runs a release before {OldestRelease.Name}. You must {OldestRelease.Advice}.";
+            }
+
             throw _isRejected ? new JoinRejectedException(message) : new IOException(message);
         }
     }
@@ -356,30 +361,12 @@ internal sealed partial class Joining(
             return (null, $"{leader}, the leader of {group}, doesn't respond or has not applied the membership yet.");
         }
 
-        (MemberProfile? profile, bool isOlderRelease) = await MemberProfile.QueryAsync(
-            endpoint,
-            leader,
-            group,
-            CallTimeout,
-            cancellation
-        );
-        if (profile is null && !isOlderRelease)
-        {
-            return (null, $"{leader}, the leader of {group}, doesn't respond.");
-        }
-
-        // A leader of release 0.4.0 or earlier promotes a joining member that isn't ready. It must still promote the
-        // first voters of a large new cluster, which get their votes together (FormationGate).
-        bool promotesEarly =
-            (info.Membership.IncomingVoters.Length > 1 || ListedNodes.CountOf(options) <= 3)
-            && profile is not { AwaitsReadiness: true };
         try
         {
             Predecessors.Detect(group, info, listed);
             MembershipChange? change = (options.JoinAs, Predecessors.AreIn(info.Membership)) switch
             {
-                (MemberKind.Voter, false) when !promotesEarly || !Predecessors.TryJoinAsLearner() =>
-                    MembershipChange.None.Add(self),
+                (MemberKind.Voter, false) => MembershipChange.None.Add(self),
                 (MemberKind.Witness, false) => MembershipChange.None.AddWitness(self),
                 (MemberKind.Witness, true) => await endpoint.TryListAsync(leader, group, cancellation) is { } view
                     ? Predecessors.NextChange(group, view, isFit: false, mayAddVote: false)

@@ -217,32 +217,24 @@ internal sealed class LeadershipClaim(
             where member is { IsVoter: true, IsWitness: false } && member.Id != runtime.Identity.Node
             select member.Id,
         ];
-        (MemberProfile? Profile, bool IsOlderRelease)[] replies = await ContextTasks.WhenAllAsync(
+        MemberProfile?[] replies = await ContextTasks.WhenAllAsync(
             voters.Select(voter =>
                 MemberProfile.QueryAsync(endpoint, voter, group.Id, NodeMaintenance.QueryTimeout, stopping)
             )
         );
-        MemberProfile[] profiles = [.. replies.Select(static reply => reply.Profile).OfType<MemberProfile>()];
+        MemberProfile[] profiles = [.. replies.OfType<MemberProfile>()];
         TimeSpan pause = profiles
             .Where(profile => profile.TransferTarget == leader)
             .Select(static profile => profile.Pause)
             .DefaultIfEmpty()
             .Max();
         _pause = pause > TimeSpan.Zero ? (leader, Now + pause) : _pause;
-        MemberProfile? ofLeader = Array.IndexOf(voters, leader) is >= 0 and int at ? replies[at].Profile : null;
+        MemberProfile? ofLeader = Array.IndexOf(voters, leader) is >= 0 and int at ? replies[at] : null;
         _isTied = ofLeader?.Priority == options.LeaderPriority && balance.IsMovable(group.Id);
         _isOutranked =
             ofLeader is not null && !_isTied && !LeaderPlacement.Outranks(options.LeaderPriority, ofLeader.Priority);
-
-        // An older release doesn't report requested transfers, which a takeover could therefore undo.
-        string? obstacle =
-            _isOutranked ? null
-            : Array.Exists(replies, static reply => reply.IsOlderRelease)
-                ? "a voter runs an older release of Graft, without leader priorities"
-            : ofLeader is null ? "the leader did not respond"
-            : null;
         return (
-            obstacle,
+            ofLeader is null ? "the leader did not respond" : null,
             Array.Exists(profiles, other => other.IsContender && other.Priority > options.LeaderPriority)
         );
     }

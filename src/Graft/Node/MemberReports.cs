@@ -34,6 +34,7 @@ internal sealed class MemberReports
         {
             NodeVitals own = vitals is null ? DescribeSelf() : await vitals();
             own = SharedSettingRules.ElectionTimeout.Set(own, timeout);
+            own = VersionRules.AddRefused(own, network.OlderMembers);
             return await Supplement!(await addresses.AddAsync(runtime.Fitness.Describe(WithDisk(WithGroups(own)))));
         };
         runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);

@@ -44,26 +44,19 @@ internal sealed class NamedGroups(NodeRuntime runtime, GroupRequests requests, F
     internal Task CatchUpAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         NodeRuntime.ReadGroupsAsync(First, timeout, cancellationToken);
 
-    /// <summary>Creates a group. The caller must know that no member runs a release before 0.5.0.</summary>
-    /// <remarks><c>isLegacy</c> must be set if a member may run 0.5.0, and selects that release's command.</remarks>
+    /// <summary>Creates a group.</summary>
     /// <exception cref="GraftException">The default group is unavailable. Repeating the request is safe.</exception>
     internal Task<GroupCreation> CreateAsync(
         string name,
         Guid request,
         ReadOnlyMemory<byte> settings,
         TimeSpan timeout,
-        CancellationToken cancellationToken,
-        bool isLegacy = false
+        CancellationToken cancellationToken
     )
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(settings.Length, NamedGroup.SettingsBytesMax, nameof(settings));
         return GroupNames.IsValid(name)
-            ? requests.CreateAsync(
-                new NamedGroup(default, name, request, settings),
-                isLegacy,
-                timeout,
-                cancellationToken
-            )
+            ? requests.CreateAsync(new NamedGroup(default, name, request, settings), timeout, cancellationToken)
             : throw new ArgumentException($"'{name}' is not a valid name.", nameof(name));
     }
 

@@ -128,7 +128,7 @@ internal sealed class NodeMaintenance(
     }
 
     /// <summary>Asks the other members for the groups, which a witness's or a new node's state doesn't list.</summary>
-    /// <returns>Null if no member responds. Members that run an older version don't support this query.</returns>
+    /// <returns>Null if no member responds.</returns>
     internal async Task<IReadOnlyCollection<GroupId>?> QueryGroupsAsync(
         GroupActor first,
         CancellationToken cancellation

@@ -19,11 +19,11 @@ internal sealed record PeerProbeResult(NodeAddress Address)
     /// <summary>Whether the peer rejected the probe for a reason that a retry won't fix.</summary>
     internal bool IsRejected { get; init; }
 
-    /// <summary>The <see cref="BootstrapCoordinator.Format"/> of a peer that has no data.</summary>
-    internal byte Format { get; init; }
+    /// <summary>Whether a waiting peer doesn't support this node's <see cref="BootstrapCoordinator.Format"/>.</summary>
+    internal bool IsOlder { get; init; }
 
-    /// <summary>Whether a waiting peer will join as a learner. Null up to release 0.3.0, which doesn't say.</summary>
-    internal bool? IsLearner { get; init; }
+    /// <summary>Whether a waiting peer will join as a learner.</summary>
+    internal bool IsLearner { get; init; }
 
     /// <summary>The backup that the peer or its cluster was restored from, or empty.</summary>
     internal string Backup { get; init; } = "";

@@ -67,23 +67,6 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
         }
     }
 
-    /// <summary>Records that this node joins a group as a learner, and must request its promotion itself.</summary>
-    /// <returns>False if the node's startup is over.</returns>
-    /// <exception cref="DiskException">The record could not be stored.</exception>
-    internal bool TryJoinAsLearner()
-    {
-        lock (_gate)
-        {
-            if (!_isOver && !IsReplacing)
-            {
-                disk.ReplaceRootFile(File, []);
-                _nodes = [];
-            }
-
-            return !_isOver;
-        }
-    }
-
     /// <summary>Whether this node has taken a voter's place, so that its vote isn't an additional one.</summary>
     internal bool HasReplacedVoterIn(Membership cluster) => HasAny && (_replacesVoter || cluster.IsVoter(Self));
 
@@ -159,7 +142,7 @@ internal sealed class Predecessors(NodeRuntime runtime, IDisk disk, NodeOptions 
         }
     }
 
-    /// <summary>Whether the node is a learner only because of a predecessor, or a leader's older release.</summary>
+    /// <summary>Whether the node is a learner only because of a predecessor.</summary>
     internal bool AwaitsPromotion(Membership members) =>
         IsReplacing && options.JoinAs == MemberKind.Voter && members.Find(Self) is { Role: MemberRole.Learner };
 

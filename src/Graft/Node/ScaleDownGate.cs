@@ -96,8 +96,6 @@ internal sealed class ScaleDownGate(
         && known.Membership.Find(other.Node) is { IsWitness: false }
         && Startup.Text(other.Vitals) switch
         {
-            // Releases up to 0.4.0 don't report their readiness.
-            null => other.Vitals is not { IsHalted: true },
             Substitute when !_isSubstitute => true,
             Waiting when _isSubstitute => false,
             Waiting or Substitute => other.Node.Value < runtime.Identity.Node.Value

@@ -76,7 +76,7 @@ internal sealed class StartupGroups(
         {
             if (profile is null && member is { IsVoter: true, IsWitness: false } && member.Id != runtime.Identity.Node)
             {
-                (profile, _) = await MemberProfile.QueryAsync(
+                profile = await MemberProfile.QueryAsync(
                     endpoint,
                     member.Id,
                     id,

@@ -96,7 +96,6 @@ internal sealed class StartupSteps(
         {
             try
             {
-                RecordLearners(first.View.Membership);
                 if (formation.IsForming && (groups.List().All(HasFormed) || await RestLackHostsAsync(first)))
                 {
                     formation.Open();
@@ -196,17 +195,6 @@ internal sealed class StartupSteps(
                 runtime.Find(id)?.View is { Removed: null, Membership: var members }
                 && (!members.Contains(runtime.Identity.Node) || predecessors.IsPendingIn(members))
             );
-
-    private void RecordLearners(Membership members)
-    {
-        foreach (Member member in members.Members)
-        {
-            if (member.Role == MemberRole.Learner && endpoint.FindAddress?.Invoke(member.Id) is { } address)
-            {
-                formation.RecordLearner(address.ToString());
-            }
-        }
-    }
 
     // Whether the default group's members have had the time to start and join the other groups.
     private bool HasSettled(GroupView first)

@@ -74,7 +74,7 @@ internal sealed class VersionActivation(NodeRuntime runtime, Endpoint endpoint, 
             return (group.SupportedVersion, "");
         }
 
-        // A witness runs no state machine, but its release of Graft must be able to read the new snapshot format.
+        // A witness runs no state machine, but must be known to read the new snapshot format.
         return await MemberProfile.QueryAsync(
             endpoint,
             member.Id,
@@ -83,11 +83,10 @@ internal sealed class VersionActivation(NodeRuntime runtime, Endpoint endpoint, 
             stopping
         ) switch
         {
-            (null, true) => (0, $"{member.Id} runs an older release of Graft"),
-            (null, _) when Planted.VersionIgnoresSilentMembers => (group.SupportedVersion, ""),
-            (null, _) => (0, $"{member.Id} is not responding"),
+            null when Planted.VersionIgnoresSilentMembers => (group.SupportedVersion, ""),
+            null => (0, $"{member.Id} is not responding"),
             _ when member.IsWitness => (group.SupportedVersion, ""),
-            ({ SupportedVersion: var supported }, _) => (supported, $"{member.Id} supports only version {supported}"),
+            { SupportedVersion: var supported } => (supported, $"{member.Id} supports only version {supported}"),
         };
     }
 

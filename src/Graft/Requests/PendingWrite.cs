@@ -64,9 +64,6 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     /// </summary>
     internal bool NeedsValidation { get; set; }
 
-    /// <inheritdoc cref="EntryEnvelope.BindsSession"/>
-    internal bool BindsSession { get; set; }
-
     /// <summary>The meters that measure this write, or null if the write is not measured.</summary>
     internal GroupMeters? Meters { get; set; }
 
@@ -107,7 +104,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     )
     {
         (Form, Command, Options, Deadline, Hops, Entry) = (form, command, options, deadline, hops, default);
-        (IsInDoubt, BindsSession, _isEnded, _holders) = (false, false, 0, 2);
+        (IsInDoubt, _isEnded, _holders) = (false, 0, 2);
         (Meters, Trace, AppendedAt, LoopScore, _resumer, _isAwaitedAnywhere) = (null, null, 0, 0, null, false);
 
         // When called while a connection's requests are being read, the continuation is our own short code and may run
@@ -119,7 +116,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     internal EntryEnvelope ToEnvelope(long wallTicks, ulong seed, long sessionTicks) =>
         new(Form, wallTicks, seed, Options.Session, Options.Sequence, Options.AnsweredBelow, sessionTicks)
         {
-            BindsSession = BindsSession,
+            BindsSession = Form == WriteForm.OpenSession && Options.Sequence != 0,
         };
 
     /// <summary>Records the write's log entry.</summary>

@@ -164,11 +164,7 @@ internal sealed partial class NodeRuntime
             Seed = _random.NextUInt64(),
             ElectionTimeout = setup.ElectionTimeout,
             CampaignTimeMax = TimeSpan.FromSeconds(WireFeatures.CampaignSecondsMax),
-            WaitsOutCampaigns = node => _services!.Peers.Supports(node, WireFeatures.LongCampaigns) == true,
-
-            // A member that has never connected mustn't leave a term unprotected, and ignores the history if it is old.
-            ComparesHistory = node =>
-                !Planted.TermsNotRecorded && _services!.Peers.Supports(node, WireFeatures.Histories) != false,
+            RecordsHistory = !Planted.TermsNotRecorded,
             EntryBytesMax = EntryBytesMax,
             SoleVoterDelayMax = TimeSpan.FromSeconds(1),
             VotersMin = setup.Settings.Formation is { } formation ? () => formation.VotersMin : null,

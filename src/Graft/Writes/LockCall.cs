@@ -7,9 +7,9 @@ namespace Graft;
 /// <remarks>
 /// <code>
 /// request:  state u8 · token u64 · limit, 100 ns, u64 · idle time, 100 ns, u64 ·
-///           the rest of the busy timeout, 100 ns, u64, which is all ones for none and missing before 0.6.0
-/// response: state u8 · index u64 · whether others wait u8 · zero u64, which release 0.4.0 expects ·
-///           the leader's time, 100 ns since 1970, u64, which is zero without a grant and missing before 0.6.0
+///           the rest of the busy timeout, 100 ns, u64, which is all ones for none
+/// response: state u8 · index u64 · whether others wait u8 · zero u64, which release 0.6.0 expects ·
+///           the leader's time, 100 ns since 1970, u64, which is zero without a grant
 /// </code>
 /// </remarks>
 internal static class LockCall
@@ -37,21 +37,20 @@ internal static class LockCall
         var reader = new WireReader(reply.Body.Span);
         (var state, var index) = ((WriteLockState)reader.ReadByte(), new LogIndex(reader.ReadUInt64()));
         request.HasWaiters = reader.ReadByte() == 1;
+        reader.ReadUInt64();
+        ulong ticks = reader.ReadUInt64();
         if (reply.Status != ReplyStatus.Done || reader.HasFailed)
         {
             return null;
         }
 
         // The transaction's thread reads the clock once the lock is granted, so a renewal doesn't change it.
-        reader.ReadUInt64();
-        if (request.State == WriteLockState.Waiting && reader.ReadUInt64() is > 0 and < TicksMax and var ticks)
+        if (request.State == WriteLockState.Waiting && ticks is > 0 and < TicksMax)
         {
             request.LeaderClock = ((long)ticks, now);
         }
 
-        // A leader before 0.6.0 sends no time and ignores the busy timeout, but responds at least once a second.
-        bool isBusy = state == WriteLockState.Waiting && reader.HasFailed && now >= request.BusyAt;
-        return (isBusy ? WriteLockState.Busy : state, index);
+        return (state, index);
     }
 
     /// <summary>Serves a call. A grant is reported only when the earlier writes have been applied.</summary>
@@ -60,7 +59,7 @@ internal static class LockCall
     {
         var reader = new WireReader(call.Body.Span);
         (var asked, ulong token) = ((WriteLockState)reader.ReadByte(), reader.ReadUInt64());
-        (ulong limit, ulong idle) = (reader.ReadUInt64(), reader.ReadUInt64());
+        (ulong limit, ulong idle, ulong busyTimeout) = (reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt64());
         if (
             reader.HasFailed
             || Math.Max(limit, idle) > TicksMax
@@ -75,7 +74,6 @@ internal static class LockCall
             );
         }
 
-        ulong busyTimeout = reader.Remaining >= sizeof(ulong) ? reader.ReadUInt64() : ulong.MaxValue;
         var received = new LockRequest(token, new TimeSpan((long)limit), () => new TimeSpan((long)idle))
         {
             Peer = caller,

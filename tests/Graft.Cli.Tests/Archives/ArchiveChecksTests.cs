@@ -10,12 +10,11 @@ public sealed class ArchiveChecksTests
     [InlineData("own sufficient", "ok    all writes are archived in /backups", "OK")]
     [InlineData("mixed mixed witness", "ok    all writes are archived in /backups", "OK")]
     [InlineData("own lagging", "ok    writes are archived in /backups, with a lag of 53 s", "OK")]
-    [InlineData("released sufficient", "ok    writes are archived in /backups up to entry 7", "OK")]
+    [InlineData("none sufficient", "ok    writes are archived in /backups up to entry 7", "OK")]
     [InlineData("none", "FAIL  the archive in /backups is not verified yet", "WARNING archive-unverified")]
     [InlineData("own none none", "FAIL  the archive in /backups is not verified yet", "WARNING archive-unverified")]
     [InlineData("own own own", "FAIL  the archive in /backups is not verified yet", "WARNING archive-unverified")]
     [InlineData("mixed witness", "FAIL  the archive in /backups is not verified yet", "WARNING archive-unverified")]
-    [InlineData("own released", "warn  the archive in /backups is not verified yet", "OK")]
     [InlineData(
         "own sufficient failing",
         "FAIL  n2 reports that the archive has been failing",
@@ -92,7 +91,6 @@ public sealed class ArchiveChecksTests
         {
             "without" => bare,
             "witness" => bare with { IsWitness = true },
-            "released" => released,
             "none" => released with { ArchiveReadBack = ArchiveReadBack.None },
             "own" => reader with { ArchiveReadBack = ArchiveReadBack.Own },
             "mixed" => reader with { ArchiveReadBack = ArchiveReadBack.Mixed },

@@ -149,6 +149,5 @@ public sealed class ElectionCounterexampleTests
             Incarnation = incarnation,
             Seed = Options(id, incarnation).Seed,
             CampaignTimeMax = TimeSpan.FromSeconds(9),
-            WaitsOutCampaigns = static _ => true,
         };
 }

@@ -35,16 +35,13 @@ public sealed class SlowDiskTests
         Assert.Equal(wins, node.Core.Role == Role.Leader);
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)] // The voter is downgraded during the campaign.
-    public void A_late_vote_counts_only_if_every_voter_waits_out_the_cap(bool isOld)
+    [Fact]
+    public void Without_a_cap_a_late_vote_does_not_count()
     {
-        SingleCore node = Asking(Patient(voter => voter != Three || !isOld));
+        SingleCore node = Asking(Options());
         Message request = node.The(MessageKind.RequestVote, Two);
 
         node.Pass(Fsync);
-        isOld = true;
         node.Receive(Grant(request));
 
         Assert.NotEqual(Role.Leader, node.Core.Role);
@@ -95,21 +92,6 @@ public sealed class SlowDiskTests
             node.Pass(Fsync);
             node.Receive(Grant(request));
         }
-    }
-
-    [Fact]
-    public void A_candidate_that_may_not_lengthen_lets_the_slow_voter_campaign()
-    {
-        SingleCore node = Asking(Patient(static _ => false));
-        node.Pass(Fsync);
-
-        node.Receive(Grant(node.The(MessageKind.RequestVote, Two)));
-        node.Forget();
-        node.Pass((Fsync * 2) + (T * 1.5));
-        Assert.Empty(node.All(MessageKind.PreVote));
-        node.Pass(T * 2);
-
-        Assert.NotEmpty(node.All(MessageKind.PreVote));
     }
 
     [Fact]
@@ -221,7 +203,7 @@ public sealed class SlowDiskTests
         Assert.NotEqual(Role.Leader, leader.Core.Role);
     }
 
-    private static RaftOptions Patient(Func<NodeId, bool>? waits = null) =>
+    private static RaftOptions Patient() =>
         new()
         {
             Cluster = Options().Cluster,
@@ -229,7 +211,6 @@ public sealed class SlowDiskTests
             Incarnation = Options().Incarnation,
             Seed = 1,
             CampaignTimeMax = Cap,
-            WaitsOutCampaigns = waits ?? (static _ => true),
         };
 
     private static SingleCore Asking(RaftOptions options)

@@ -7,11 +7,7 @@ namespace Graft.Network.Tests.Links;
 /// </summary>
 public sealed class KnownLifeTests
 {
-    private static readonly Hello First = RawPeer.PeerHello with
-    {
-        Features = WireFeatures.All,
-        Log = new LogExtent(5, 7),
-    };
+    private static readonly Hello First = RawPeer.PeerHello with { Log = new LogExtent(5, 7) };
 
     [Theory]
     [InlineData(4, 5, 8, RefusalCode.OlderLog)]
@@ -81,8 +77,7 @@ public sealed class KnownLifeTests
 
     [Theory]
     [InlineData(ulong.MaxValue, 1 | 2 | 4 | 32 | 64 | 128)]
-    [InlineData(1, 1)]
-    [InlineData(0, 0)]
+    [InlineData(1 | 2 | 4 | 32 | 64 | 128, 1 | 2 | 4 | 32 | 64 | 128)] // release 0.6.0
     public void Only_features_that_both_sides_have_are_used(ulong said, ulong agreed) =>
         TestNetwork.Play(async town =>
         {

@@ -194,6 +194,7 @@ public sealed class LinkTests
                     new Welcome
                     {
                         Version = 1,
+                        Features = WireFeatures.All,
                         Cluster = new ClusterId(1),
                         Node = new NodeId(2),
                         Incarnation = new Incarnation(1),
@@ -207,7 +208,12 @@ public sealed class LinkTests
                 PeerLink link = one.Peer(new NodeId(2));
                 await town.World.UntilAsync(() => link.Status.IsConnected, "it is connected");
 
-                Assert.True(link.Send(Group, TestNetwork.Append(1, 2, 1, 1), TestNetwork.Entries(1, 4 << 20)));
+                // Appends would wait for the window, but the other messages are written at once.
+                while (link.Status.QueuedBytes < 1 << 20)
+                {
+                    Assert.True(link.Send(Group, TestNetwork.Heartbeat(1, 2, ulong.MaxValue), default));
+                }
+
                 for (int i = 0; i < 10; i++)
                 {
                     // The pipe holds 64 KiB. Read one slice per second.

@@ -20,6 +20,7 @@ internal sealed class RawPeer : IAsyncDisposable
         new()
         {
             Kind = ConnectionKind.Peer,
+            Features = WireFeatures.All,
             Cluster = new ClusterId(1),
             Node = new NodeId(9),
             Incarnation = new Incarnation(4),

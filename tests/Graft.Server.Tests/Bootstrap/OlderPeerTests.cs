@@ -9,76 +9,56 @@ namespace Graft.Server.Tests;
 public sealed class OlderPeerTests
 {
     [Theory]
-    [InlineData(ReplyStatus.Done, "07", 0)]
-    [InlineData(ReplyStatus.Done, "06", 0)]
-    [InlineData(ReplyStatus.Done, "05", 5)]
-    [InlineData(ReplyStatus.Done, "", 4)]
-    [InlineData(CallStatus.Failed, "", 3)]
-    public void A_peer_that_is_too_busy_to_report_its_release_is_probed_again(ushort status, string body, int format) =>
-        WorldContext.Run(1, async world =>
+    [InlineData(ReplyStatus.Done, "0900", false)]
+    [InlineData(ReplyStatus.Done, "0800", false)]
+    [InlineData(ReplyStatus.Done, "0400", false)] // an embedded node
+    [InlineData(ReplyStatus.Done, "0700", true)]
+    [InlineData(ReplyStatus.Done, "0500", true)]
+    [InlineData(ReplyStatus.Done, "", true)]
+    [InlineData(CallStatus.Failed, "", true)]
+    public void A_node_does_not_bootstrap_a_cluster_that_a_peer_could_not_join(
+        ushort status,
+        string body,
+        bool waits
+    ) => WorldContext.Run(1, async world =>
         {
             var network = new MemoryNetwork();
             var peer = new WaitingPeer(status, Convert.FromHexString(body)) { OverloadedReplies = 5 };
             await using Endpoint endpoint = await peer.ListenAsync(network.At("b"), new("b", 1), world.Time);
+            List<string> warnings = [];
             var coordinator = new BootstrapCoordinator(
                 network.At("a"),
                 new NodeAuthenticator(null, static () => AccountList.Empty, world.Time),
                 world.Time,
-                static _ => { }
+                warnings.Add
             )
             {
                 Address = new("a", 1),
                 Join = [new("b", 1)],
                 ShouldBootstrap = true,
                 InstanceId = 1,
-                Format = 6,
+                Format = 8,
             };
 
-            Assert.Null(await coordinator.WaitAsync(TestContext.Current.CancellationToken));
+            Task<NodeAddress?> decision = coordinator.WaitAsync(TestContext.Current.CancellationToken);
+            await world.DelayAsync(TimeSpan.FromSeconds(30));
 
-            Assert.Equal(0, peer.OverloadedReplies);
-            Assert.Equal(format == 0 ? null : new MixedCluster(2, format), coordinator.MixedCluster);
-            Assert.Null(Assert.Single(coordinator.Others).IsLearner);
+            Assert.Equal((0, !waits), (peer.OverloadedReplies, decision.IsCompleted));
+            Assert.Equal(
+                waits ? 1 : 0,
+                warnings.Count(static each => each.Contains("b:1 runs an older release", StringComparison.Ordinal))
+            );
+            peer.Reply = (ReplyStatus.Done, [8, 0]);
+            Assert.Null(await decision);
         });
-
-    [Theory]
-    [InlineData(ReplyStatus.Done)]
-    [InlineData(CallStatus.Failed)]
-    public async Task The_database_knows_of_older_peers_before_its_first_request(ushort status)
-    {
-        await using Endpoint peer = await new WaitingPeer(status, []).ListenAsync(
-            new SocketNetwork(),
-            new NodeAddress("127.0.0.1", 0),
-            TimeProvider.System
-        );
-        (int size, int sizeAtCreation) = (0, 0);
-
-        await using TestServer server = await TestServer.StartAsync(
-            options =>
-            {
-                options.WaitsForCluster = true;
-                options.Join.Add(peer.ListenAddress);
-            },
-            change: seams =>
-                seams with
-                {
-                    SetMixedCluster = mixed => size = mixed?.Size ?? 0,
-                    Database = group =>
-                    {
-                        sizeAtCreation = size;
-                        return seams.Database(group);
-                    },
-                }
-        );
-
-        Assert.Equal(2, sizeAtCreation);
-    }
 
     /// <summary>A node without data, which responds to the check for effects replication with a given status.</summary>
     private sealed class WaitingPeer(ushort status, byte[] body) : IEndpointHost
     {
         /// <summary>The number of checks that are still to be rejected as overloaded.</summary>
         internal int OverloadedReplies { get; set; }
+
+        internal (ushort Status, byte[] Body) Reply { get; set; } = (status, body);
 
         ClusterId IHelloPolicy.Cluster => default;
 
@@ -109,7 +89,7 @@ public sealed class OlderPeerTests
 
             bool isOverloaded = OverloadedReplies > 0;
             OverloadedReplies -= isOverloaded ? 1 : 0;
-            return new(new CallReply(isOverloaded ? CallStatus.Overloaded : status, body));
+            return new(new CallReply(isOverloaded ? CallStatus.Overloaded : Reply.Status, Reply.Body));
         }
 
         void IEndpointHost.Received(PeerMessage message) => message.Release();

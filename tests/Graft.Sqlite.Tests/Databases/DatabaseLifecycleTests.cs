@@ -88,13 +88,12 @@ public sealed class DatabaseLifecycleTests
         });
 
     [Theory]
-    [InlineData(int.MaxValue, "limit of 200")]
+    [Trait("Tier", "All")]
+    [InlineData(int.MaxValue, "limit of 1000")]
     [InlineData(2, "ulimit")]
     public void At_a_limit_creation_is_refused_until_a_drop_frees_a_place(int descriptorCapacity, string reason) =>
         Play(async cluster =>
         {
-            // The lower limit of an unfinished upgrade keeps the test fast.
-            cluster.Options = static options => options with { Rules = RuleSets.Sixth };
             await cluster.StartAsync("a");
             await cluster.CreateAsync("shop");
             NamedGroups registry = cluster["a"].Node.NamedGroups;
@@ -102,16 +101,9 @@ public sealed class DatabaseLifecycleTests
 
             // Registrations count even without a state machine, which keeps the test fast.
             cluster.World.Others = (_, id) => registry.Find(id)?.Name == "blog" ? cluster["a"].CreateMachine(id) : null;
-            for (int i = 1; i < Math.Min(descriptorCapacity, GroupNames.LegacyCountMax); i++)
+            for (int i = 1; i < Math.Min(descriptorCapacity, GroupNames.CountMax); i++)
             {
-                await registry.CreateAsync(
-                    $"d{i}",
-                    Guid.NewGuid(),
-                    default,
-                    default,
-                    CancellationToken.None,
-                    isLegacy: true
-                );
+                await registry.CreateAsync($"d{i}", Guid.NewGuid(), default, default, CancellationToken.None);
             }
 
             string message = await FailsAsync(DatabaseError.LimitReached, () => cluster.CreateAsync("blog"));
@@ -141,41 +133,6 @@ public sealed class DatabaseLifecycleTests
                 NameAllocation.Of(cluster["a"].Node.Cluster, Epoch.First).Start,
                 uint.CreateTruncating(shop.Group.Id.Value)
             );
-        });
-
-    [Fact]
-    public void The_IDs_and_the_limit_change_only_once_all_members_are_upgraded() =>
-        Play(static async cluster =>
-        {
-            cluster.Options = static options => options with { Rules = RuleSets.Sixth };
-            await cluster.StartAsync("a", "b");
-            GroupId before = (await cluster.CreateAsync("before")).Group.Id;
-            cluster.Options = static options => options;
-
-            await UpgradeAsync("a");
-            GroupId during = (await cluster.CreateAsync("during")).Group.Id;
-            int limitDuring = cluster["a"].Lifecycle.CountMax;
-            await UpgradeAsync("b");
-            GroupId after = (await cluster.CreateAsync("after")).Group.Id;
-
-            Assert.Equal(
-                (1u, 2u, 200),
-                (uint.CreateTruncating(before.Value), uint.CreateTruncating(during.Value), limitDuring)
-            );
-            Assert.Equal(
-                (true, 1000),
-                (uint.CreateTruncating(after.Value) >= 1 << 28, cluster["a"].Lifecycle.CountMax)
-            );
-            Assert.Equal(before, (await cluster.ResolveAsync("b", "before"))?.Id);
-
-            async Task UpgradeAsync(string node)
-            {
-                await cluster.StopAsync(node);
-                await cluster.StartAsync(node);
-                HostedDatabase first = cluster[node].All[0];
-                _ = first.Database.KeepAgreedAsync(first.Closed);
-                await cluster.WaitAsync(seconds: 15);
-            }
         });
 
     [Theory]

@@ -203,33 +203,6 @@ public sealed class EffectsClusterTests
             Assert.Equal(ReplicationMode.Statements, cluster["b"].Machine.Replication);
         });
 
-    [Theory]
-    [Trait("Tier", "All")]
-    [InlineData(3, ReplicationMode.Statements)]
-    [InlineData(4, ReplicationMode.Effects)]
-    public void A_cluster_that_is_bootstrapped_with_an_older_node_starts_like_its_release(
-        int set,
-        ReplicationMode mode
-    ) => Play(ReplicationMode.Effects, async cluster =>
-        {
-            cluster.Change = (name, options) => name == "b" ? options with { Rules = RuleSets.All[set - 1] } : options;
-            await cluster.World.StartAsync("a");
-            SqliteDatabase founder = cluster["a"];
-            founder.Machine.Bootstrap.MixedCluster = new MixedCluster(2, set);
-            await cluster.WriteAsync("a", Create);
-            await founder.Group.WriteAsync(NextProposal(), cancellation: None);
-            await cluster.ReadAsync("a", Count);
-            Assert.Null(NextProposal());
-
-            await cluster.World.StartAsync("b", "a");
-            await cluster.WriteAsync("b", Insert);
-
-            Assert.Equal("1", await cluster.ReadAsync("b", Count));
-            Assert.Equal((mode, set), (founder.Machine.Replication, founder.Machine.SqlRulesVersion));
-
-            byte[]? NextProposal() => founder.Machine.NextProposal(founder.Group.Members, isLeader: true);
-        });
-
     [Fact]
     [Trait("Tier", "All")]
     public void Witnesses_and_learners_follow_the_switch() => Play(ReplicationMode.Statements, static async cluster =>
