@@ -80,6 +80,7 @@ public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler>
             RejectedException { Reason: RejectReason.SessionExpired or RejectReason.MembersRefused } =>
                 StatusCodes.Status409Conflict,
             RejectedException { Reason: RejectReason.AnswerForgotten } => StatusCodes.Status504GatewayTimeout,
+            RejectedException { Reason: RejectReason.KeyReused } => StatusCodes.Status422UnprocessableEntity,
             RejectedException { Reason: RejectReason.TooLarge } => StatusCodes.Status413PayloadTooLarge,
             RejectedException { Reason: RejectReason.Malformed } => StatusCodes.Status400BadRequest,
             RejectedException or ReadFailedException or ApplyHaltedException => StatusCodes.Status503ServiceUnavailable,
@@ -118,6 +119,8 @@ public sealed partial class GraftExceptionHandler(ILogger<GraftExceptionHandler>
             StatusCodes.Status409Conflict => "The request conflicts with a concurrent change, or the session expired. "
                 + "Check the current state before retrying.",
             StatusCodes.Status413PayloadTooLarge => "The request is too large. Nothing was applied.",
+            StatusCodes.Status422UnprocessableEntity =>
+                "A different request has already used the idempotency key. Nothing was applied.",
             StatusCodes.Status504GatewayTimeout =>
                 "The outcome is unknown. Check whether the request was applied before retrying.",
             _ => "Nothing was applied. You can retry the request.",

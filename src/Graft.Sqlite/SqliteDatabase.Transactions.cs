@@ -191,7 +191,15 @@ public sealed partial class SqliteDatabase
     {
         WriteResult result =
             options.Session != 0
-                ? await WriteAsync(command, transaction.Sender, options, cancellation)
+                ? await WriteAsync(
+                    command,
+                    transaction.Sender,
+                    options with
+                    {
+                        RequestDigest = RequestDigest.Commit,
+                    },
+                    cancellation
+                )
                 : await _numbered.SendNumberedAsync(
                     numbered => WriteAsync(command, transaction.Sender, numbered, cancellation),
                     transaction.NumberCommit?.Invoke() ?? options,

@@ -172,6 +172,9 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     {
         CallerContext.Leave();
         ThrowIfUnreadable(source);
+
+        // Before the conversion, whose output can differ between attempts.
+        options = await WithDigestAsync(options, source, cancellation);
         await CatchUpWithExtensionsAsync(cancellation);
         List<string> warnings = [];
         (Stream? converted, string? refusal) = await Machine.ConvertAsync(source, warnings, cancellation);
@@ -443,6 +446,13 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         catch (RejectedException exception) when (exception.Reason == RejectReason.TooLarge && Machine.TakesParts)
         {
             Machine.ThrowIfTooCostly(command);
+
+            // The last part only refers to the earlier ones, which each attempt sends again.
+            if (options is { Session: not 0, RequestDigest: 0 })
+            {
+                options = options with { RequestDigest = RequestDigest.OfCommand(command) };
+            }
+
             return await SqlParts.SendAsync(command, (part, isLast) =>
                 Group.WriteOwnedAsync(Machine.WithSender(part, sender), isLast ? options : default, cancellation)
             );
@@ -463,6 +473,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         CallerContext.Leave();
         ThrowIfUnreadable(source);
         await AgreeBeforeAsync(default, cancellation);
+        last = await WithDigestAsync(last, source, cancellation);
         byte[] hash = await SHA256.HashDataAsync(source, cancellation);
         if (await Group.Sessions.IsSettledAsync(last, cancellation))
         {
@@ -518,6 +529,18 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
 
         await Machine.Time.PauseAsync(pauses * ProposalPause / 2, cancellation);
     }
+
+    private static async ValueTask<WriteOptions> WithDigestAsync(
+        WriteOptions options,
+        Stream upload,
+        CancellationToken cancellation
+    ) =>
+        options is { Session: not 0, RequestDigest: 0 }
+            ? options with
+            {
+                RequestDigest = await RequestDigest.OfStreamAsync(upload, cancellation),
+            }
+            : options;
 
     private static void ThrowIfUnreadable(Stream source)
     {

@@ -217,6 +217,7 @@ public sealed class FailureTests
     [InlineData(RejectReason.TooLarge, 6)]
     [InlineData(RejectReason.OtherCluster, 6)]
     [InlineData(RejectReason.Malformed, 6)]
+    [InlineData(RejectReason.KeyReused, 6)]
     [InlineData(RejectReason.NoSuchGroup, 10)]
     [InlineData(RejectReason.TimedOut, 5)]
     [InlineData(RejectReason.Stopping, 5)]

@@ -18,6 +18,7 @@ public sealed class ProtocolTests
                 Session = 7,
                 Sequence = 300,
                 AnsweredBelow = 299,
+                RequestDigest = ulong.MaxValue,
                 IsLocalOnly = true,
             },
             "abc"u8.ToArray()

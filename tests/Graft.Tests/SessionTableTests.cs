@@ -27,6 +27,35 @@ public sealed class SessionTableTests
     }
 
     [Fact]
+    public void A_request_digest_survives_a_snapshot_and_the_rows_of_a_state_machine()
+    {
+        SessionTable table = Opened(out ulong session);
+        table.Check(new LogIndex(2), Numbered(session, 1), out _, digest: 77);
+        table.Record(session, 1, "yes"u8.ToArray());
+        byte[] snapshot = new byte[table.Size];
+        table.Write(snapshot);
+        (SessionTable restored, SessionTable reopened) = (new(), new());
+
+        Assert.True(restored.TryRead(snapshot));
+        foreach (StateKey key in (StateKey[])[new(StateRowKind.Session, session), new(StateRowKind.Answer, session, 1)])
+        {
+            Assert.True(reopened.TryReadRow(key, table.RowOf(key)!.Value));
+        }
+
+        Assert.All([restored, reopened], each =>
+        {
+            Assert.Equal(
+                SessionVerdict.Answered,
+                each.Check(new LogIndex(3), Numbered(session, 1), out SessionAnswer answer)
+            );
+            Assert.Equal(
+                (77UL, "yes", 3L),
+                (answer.RequestDigest, Encoding.UTF8.GetString(answer.Answer.Span), each.AnswerBytes)
+            );
+        });
+    }
+
+    [Fact]
     public void An_acknowledged_result_is_evicted_and_its_command_never_reapplied()
     {
         SessionTable table = Opened(out ulong session);

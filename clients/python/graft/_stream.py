@@ -273,7 +273,8 @@ class Stream:
         except (NodeError, UnavailableError):
             attempt.key = None
             raise
-        if response.code == "SESSION_EXPIRED":
+        # After KEY_REUSED, something else numbers writes in this session, and the key's outcome is another write's.
+        if response.code in ("SESSION_EXPIRED", "KEY_REUSED"):
             self._session = attempt.key = None
         return response
 

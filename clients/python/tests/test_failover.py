@@ -70,6 +70,19 @@ def test_a_write_that_a_proxy_repeats_is_applied_once(
     assert count(db) == 1
 
 
+def test_a_write_with_a_used_key_fails_and_the_next_one_gets_a_new_session(db: graft.Connection) -> None:
+    db.isolation_level = None
+    db.execute(INSERT)
+    vars(db)["_executor"]._stream._session._number -= 1
+
+    with pytest.raises(sqlite3.OperationalError, match="different request") as caught:
+        db.execute("INSERT INTO t(n) VALUES (2)")
+    db.execute("INSERT INTO t(n) VALUES (3)")
+
+    assert not isinstance(caught.value, graft.UnknownOutcomeError)
+    assert db.execute("SELECT n FROM t").fetchall() == [(1,), (3,)]
+
+
 def test_a_repeated_script_is_not_retryable_if_its_second_copy_finds_the_lock_taken(
     db: graft.Connection, proxy: Proxy, database: str, url: str
 ) -> None:

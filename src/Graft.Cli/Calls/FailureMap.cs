@@ -361,6 +361,7 @@ internal static class FailureMap
             RejectReason.Removed => "the node at that address was removed from its cluster",
             RejectReason.ApplyHalted => "the node has stopped applying writes",
             RejectReason.TransferFailed => "leadership was not transferred",
+            RejectReason.KeyReused => "a different write has already used the sequence number",
             RejectReason.SkipRefused => "the log entry can't be skipped",
             RejectReason.Superseded => "the leader was replaced before the write was replicated",
             _ => "the cluster rejected the request",

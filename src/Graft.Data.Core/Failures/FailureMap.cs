@@ -93,7 +93,7 @@ internal static class FailureMap
             RejectReason.TooLarge => TooBig,
             RejectReason.Unauthorized => Authorization,
             RejectReason.Removed => CannotOpen,
-            RejectReason.Malformed => Error,
+            RejectReason.Malformed or RejectReason.KeyReused => Error,
             _ => Busy,
         };
 

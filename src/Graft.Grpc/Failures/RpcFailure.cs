@@ -173,6 +173,7 @@ internal static class RpcFailure
             RejectReason.TooLarge or RejectReason.Malformed => StatusCode.InvalidArgument,
             RejectReason.DiskFull => StatusCode.ResourceExhausted,
             RejectReason.NoSuchGroup => StatusCode.NotFound,
+            RejectReason.KeyReused => StatusCode.AlreadyExists,
             RejectReason.Unauthorized => StatusCode.PermissionDenied,
             RejectReason.SessionExpired
             or RejectReason.AnswerForgotten

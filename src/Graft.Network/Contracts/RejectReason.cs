@@ -87,6 +87,12 @@ public enum RejectReason : byte
     /// <summary>The request to skip an entry was refused. The message gives the reason.</summary>
     SkipRefused = 21,
 
+    /// <summary>
+    /// A different request has used the write's session and sequence number, so no attempt of this write was applied.
+    /// Don't retry it with that number, and don't resolve the number, whose result is that of the other request.
+    /// </summary>
+    KeyReused = 22,
+
     /// <summary>The node cannot interpret the request.</summary>
     Malformed = 13,
 }

@@ -37,6 +37,12 @@ public readonly record struct WriteOptions
     /// </summary>
     internal bool IsNeverHeld { get; init; }
 
+    /// <summary>
+    /// Identifies the request if the command doesn't, as with the last command of an upload. Zero leaves that to the
+    /// leader. All attempts of a request must have the same value, or zero.
+    /// </summary>
+    internal ulong RequestDigest { get; init; }
+
     /// <summary>The pair that the write belongs to, or null. Requires <see cref="IsNeverHeld"/>.</summary>
     internal WritePair? Pair { get; init; }
 

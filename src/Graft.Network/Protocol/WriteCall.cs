@@ -3,8 +3,8 @@ namespace Graft.Network;
 /// <summary>The request body of <see cref="CallMethod.Write"/>.</summary>
 /// <remarks>
 /// <code>
-/// form u8 · flags u8 (bit 0: local only) · session varint · sequence varint · answered below varint
-/// · command: the rest
+/// form u8 · flags u8 (bit 0: local only, bit 1: request digest) · session varint · sequence varint
+/// · answered below varint · [request digest u64] · command: the rest
 /// </code>
 /// </remarks>
 /// <param name="Form">The kind of write.</param>
@@ -19,7 +19,8 @@ internal readonly record struct WriteCall(WriteForm Form, WriteOptions Options, 
     internal const WriteForm ContractForm = (WriteForm)14;
 
     private const byte LocalOnly = 1;
-    private const int HeadMax = 2 + (3 * WireWriter.VarintBytesMax);
+    private const byte HasDigest = 2;
+    private const int HeadMax = 10 + (3 * WireWriter.VarintBytesMax);
 
     /// <summary>Serializes the request to its wire format.</summary>
     public byte[] Encode()
@@ -27,10 +28,15 @@ internal readonly record struct WriteCall(WriteForm Form, WriteOptions Options, 
         Span<byte> head = stackalloc byte[HeadMax];
         var writer = new WireWriter(head);
         writer.Write((byte)Form);
-        writer.Write(Options.IsLocalOnly ? LocalOnly : (byte)0);
+        writer.Write((byte)((Options.IsLocalOnly ? LocalOnly : 0) | (Options.RequestDigest != 0 ? HasDigest : 0)));
         writer.WriteVarint(Options.Session);
         writer.WriteVarint(Options.Sequence);
         writer.WriteVarint(Options.AnsweredBelow);
+        if (Options.RequestDigest != 0)
+        {
+            writer.Write(Options.RequestDigest);
+        }
+
         byte[] body = new byte[writer.Position + Command.Length];
         head[..writer.Position].CopyTo(body);
         Command.Span.CopyTo(body.AsSpan(writer.Position));
@@ -45,14 +51,15 @@ internal readonly record struct WriteCall(WriteForm Form, WriteOptions Options, 
         byte flags = reader.ReadByte();
         var options = new WriteOptions
         {
-            IsLocalOnly = flags == LocalOnly,
+            IsLocalOnly = (flags & LocalOnly) != 0,
             Session = reader.ReadVarint(),
             Sequence = reader.ReadVarint(),
             AnsweredBelow = reader.ReadVarint(),
+            RequestDigest = (flags & HasDigest) != 0 ? reader.ReadUInt64() : 0,
         };
         call = new WriteCall((WriteForm)form, options, reader.HasFailed ? default : body[reader.Position..]);
         return !reader.HasFailed
             && (WriteForm)form is (>= WriteForm.Command and <= WriteForm.SkipEntry) or NameForm or ContractForm
-            && flags <= LocalOnly;
+            && flags <= (LocalOnly | HasDigest);
     }
 }

@@ -3,8 +3,8 @@ namespace Graft.Network;
 /// <summary>Tracks the overall outcome of a write across its attempts.</summary>
 /// <remarks>
 /// (F1) Once an attempt may have been executed, a later rejection does not prove that the write had no effect, because
-/// that rejection covers only the later attempt. The exception is <see cref="RejectReason.Fenced"/>: a fence is
-/// recorded in the log for the sequence number, and thus covers all attempts.
+/// that rejection covers only the later attempt. The exceptions are <see cref="RejectReason.Fenced"/> and
+/// <see cref="RejectReason.KeyReused"/>: the log has used up the sequence number, which covers all attempts.
 /// <para>
 /// (F2) A write without a sequence number is not resent once it may have been executed. A write with one is resent
 /// under the same number.
@@ -30,7 +30,7 @@ internal sealed class WriteFate(string nothing, bool mayBeDone = false)
     {
         MayBeDone = attempt.MayBeDone || (MayBeDone && !Planted.LaterRefusalCounts);
         Last = attempt;
-        if (attempt.Reason == RejectReason.Fenced)
+        if (attempt.Reason is RejectReason.Fenced or RejectReason.KeyReused)
         {
             return Refused();
         }

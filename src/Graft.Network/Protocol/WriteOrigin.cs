@@ -62,7 +62,10 @@ internal readonly record struct WriteOrigin(ulong Value)
     }
 
     /// <summary>Returns whether a session can contain an account's writes.</summary>
-    internal bool MayResolve(ulong session, string? account) => MayWrite(session, account) || IsOf(session, Nodes);
+    internal bool MayResolve(ulong session, string? account) => MayWrite(session, account) || IsOfNodes(session);
+
+    /// <summary>Returns whether a node chooses the sequence numbers of a session.</summary>
+    internal bool IsOfNodes(ulong session) => IsOf(session, Nodes);
 
     /// <summary>Puts this origin into the random bits for the ID of a <see cref="SingleWrite"/>.</summary>
     internal ulong MarkSingle(ulong drawn) => (drawn & ~SingleOriginBits) | (Value & SingleOriginBits);

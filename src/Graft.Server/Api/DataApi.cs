@@ -193,6 +193,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
     )
     {
         (SqlAnswer answer, LogIndex index) = written;
+        KeyClaims.ThrowIfClaimed(exchange, answer);
         cluster.SetServedBy(exchange);
         cluster.SetIndex(exchange, index);
         AnswerForm form = exchange.FormOf(isOfQuery);

@@ -408,6 +408,7 @@ internal sealed class FileApi(
 
     private async Task RespondToReplaceAsync(RequestContext exchange, SqlWritten written)
     {
+        KeyClaims.ThrowIfClaimed(exchange, written.Answer);
         cluster.SetServedBy(exchange);
         if (written.Index != default)
         {

@@ -20,6 +20,16 @@ internal sealed class KeyClaims(ClusterView cluster, ISqlDatabase database)
 
     internal static bool IsClaim(SqlAnswer answer) => ClaimStatement.ValueOf(answer) is not null;
 
+    /// <summary>Throws if a write with a key got the result of a claim, which says nothing about that write.</summary>
+    /// <exception cref="RequestRefusedException">The key was already used.</exception>
+    internal static void ThrowIfClaimed(RequestContext exchange, SqlAnswer answer)
+    {
+        if (IsClaim(answer) && IdempotencyKey.IsIn(exchange))
+        {
+            throw IdempotencyKey.RefuseRepetition(exchange, Explanation);
+        }
+    }
+
     /// <summary>Adds the claim to the handlers of a route that needs one.</summary>
     internal Route Protect(Route route) =>
         route is { Keys: KeyHandling.Claimed, PostReads: false }
@@ -31,17 +41,20 @@ internal sealed class KeyClaims(ClusterView cluster, ISqlDatabase database)
             : route;
 
     /// <summary>Uses up the key of an authenticated request, if it has one.</summary>
-    /// <exception cref="RequestRefusedException">The key was already used.</exception>
-    internal async ValueTask ClaimAsync(RequestContext exchange)
+    /// <param name="exchange">The request.</param>
+    /// <param name="digest">The request's <see cref="RequestDigest"/>.</param>
+    /// <exception cref="RequestRefusedException">The key was already used, possibly by this request.</exception>
+    /// <exception cref="RejectedException">A different request has used the key.</exception>
+    internal async ValueTask ClaimAsync(RequestContext exchange, ulong digest = RequestDigest.Claim)
     {
-        if (!await TryClaimAsync(exchange))
+        if (!await TryClaimAsync(exchange, digest))
         {
             throw IdempotencyKey.RefuseRepetition(exchange, Explanation);
         }
     }
 
-    /// <summary>Like <see cref="ClaimAsync"/>, but returns false if the key was already used.</summary>
-    internal async ValueTask<bool> TryClaimAsync(RequestContext exchange)
+    /// <summary>Like <see cref="ClaimAsync"/>, but returns false if this request may have used the key.</summary>
+    internal async ValueTask<bool> TryClaimAsync(RequestContext exchange, ulong digest = RequestDigest.Claim)
     {
         if (!IdempotencyKey.IsIn(exchange))
         {
@@ -49,7 +62,7 @@ internal sealed class KeyClaims(ClusterView cluster, ISqlDatabase database)
         }
 
         exchange.Demand(RequiredPermission.Writing);
-        WriteOptions options = IdempotencyKey.OptionsOf(exchange, cluster.Group);
+        WriteOptions options = IdempotencyKey.OptionsOf(exchange, cluster.Group) with { RequestDigest = digest };
 
         // graft command --resolve prints the row, so the row explains itself.
         string value = $"{Explanation} ({RandomNumberGenerator.GetHexString(32)})";

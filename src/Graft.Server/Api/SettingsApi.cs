@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Graft.Sqlite;
@@ -113,12 +114,20 @@ internal sealed class SettingsApi(ClusterView cluster, ISqlDatabase database, Ch
     private async Task WriteAsync(RequestContext exchange, byte[] command, string name, JsonNode? value)
     {
         exchange.AuditAction = AuditedCommands.Describe(command);
+
+        // The command can depend on the node, as with the rules of a time zone.
+        ulong digest = RequestDigest.OfText(Encoding.UTF8.GetBytes($"{name}={value?.ToJsonString()}"));
         WriteResult written = await cluster.Group.WriteAsync(
             database.Machine!.WithSender(command, exchange.Caller.Sender),
-            IdempotencyKey.OptionsOf(exchange, cluster.Group),
+            IdempotencyKey.OptionsOf(exchange, cluster.Group) with
+            {
+                RequestDigest = digest,
+            },
             exchange.Aborted
         );
-        if (SqlWire.DecodeAnswer(written.Answer).FirstFailure is { } refusal)
+        SqlAnswer answer = SqlWire.DecodeAnswer(written.Answer);
+        KeyClaims.ThrowIfClaimed(exchange, answer);
+        if (answer.FirstFailure is { } refusal)
         {
             throw refusal.Code == ResultCode.Authorization
                 ? new RequestRefusedException(StatusCodes.Status403Forbidden, refusal.Message)

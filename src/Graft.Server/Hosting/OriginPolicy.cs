@@ -20,8 +20,8 @@ internal sealed class OriginPolicy(IEnumerable<string> allowed)
         + "X-Namespace, X-Graft-Database-Id, Authorization";
 
     private const string ExposedHeaders =
-        "X-Graft-Database-Id, X-Graft-Index, X-Graft-Level, X-Graft-Note, X-Graft-Outcome, X-Graft-Transaction, "
-        + "X-Graft-Write, X-RQLITE-SERVED-BY, X-RQLITE-VERSION, Retry-After";
+        "X-Graft-Database-Id, X-Graft-Error, X-Graft-Index, X-Graft-Level, X-Graft-Note, X-Graft-Outcome, "
+        + "X-Graft-Transaction, X-Graft-Write, X-RQLITE-SERVED-BY, X-RQLITE-VERSION, Retry-After";
 
     private const string PreflightSeconds = "600";
 

@@ -33,6 +33,7 @@ internal sealed class DriverRequest : IDisposable
         (_connection, _settings) = ((LibsqlConnection)stream.Stream.Connection, stream.Client.Driver!);
         _before = State;
         WriteKey key = _settings.Key = pipeline.Key ?? WriteKey.None();
+        key.DigestRequest = pipeline.Baton is null ? () => HranaDigest.Of(pipeline.Requests) : null;
         _settings.LockTimeout = pipeline.LockTimeout ?? _settings.LockTimeout;
         _writer = new HranaJsonWriter(_output, isSocket: false)
         {

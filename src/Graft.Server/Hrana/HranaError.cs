@@ -99,6 +99,7 @@ internal sealed record HranaError(string Message, string Code)
                 HranaException own => own.Code,
                 RequestRefusedException { Code: { } code } => code,
                 _ when Failures.IsOfMissingGroup(failure) => HranaException.NoDatabase,
+                RejectedException { Reason: RejectReason.KeyReused } => Failures.KeyReused,
                 RejectedException { Reason: RejectReason.Unauthorized } => "SQLITE_AUTH",
                 _ when Failures.StatusOf(failure) == StatusCodes.Status413PayloadTooLarge => "SQLITE_TOOBIG",
                 RejectedException { Reason: RejectReason.Malformed } => "SQLITE_ERROR",

@@ -103,7 +103,7 @@ internal sealed class HranaHttp(
             HranaRequest request = parsed = HranaJsonReader.ReadSingle(body, kind, exchange.Memory);
             if (IdempotencyKey.KeepForWrite(exchange, () => request.MayWrite(hasState: false)))
             {
-                await claims.ClaimAsync(exchange);
+                await claims.ClaimAsync(exchange, HranaDigest.Of(request));
             }
 
             cluster.SetServedBy(exchange);
@@ -172,7 +172,7 @@ internal sealed class HranaHttp(
             bool hasKey = IdempotencyKey.KeepForWrite(exchange, () => pipeline.MayWrite(hasState));
             if (hasKey && !hasState)
             {
-                await claims.ClaimAsync(exchange);
+                await claims.ClaimAsync(exchange, HranaDigest.Of(pipeline.Requests));
             }
 
             if (await relay.TryForwardAsync(exchange, body, pipeline.Baton))
@@ -245,7 +245,8 @@ internal sealed class HranaHttp(
     {
         try
         {
-            await claims.ClaimAsync(exchange);
+            // No digest, because a retry in a new stream must send different requests to restore the state.
+            await claims.ClaimAsync(exchange, digest: 0);
         }
         catch
         {

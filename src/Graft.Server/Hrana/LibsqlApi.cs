@@ -70,7 +70,7 @@ internal sealed class LibsqlApi(HranaResources resources, ClusterView cluster, F
             batch = new HranaRequest(HranaKind.Batch) { Steps = steps };
             if (IdempotencyKey.KeepForWrite(exchange, () => batch.MayWrite(hasState: false)))
             {
-                await claims.ClaimAsync(exchange);
+                await claims.ClaimAsync(exchange, HranaDigest.Of(batch));
             }
 
             connection = resources.Open(client, response);

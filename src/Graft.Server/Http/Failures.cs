@@ -20,6 +20,9 @@ internal static class Failures
     internal const string Rejected = "rejected";
     private const string Unknown = "unknown";
 
+    /// <summary>The error code for <see cref="RejectReason.KeyReused"/>, as in gRPC.</summary>
+    internal const string KeyReused = "KEY_REUSED";
+
     /// <summary>The parameter in <c>X-Graft-Write</c> for <see cref="UnknownOutcomeException.IsCommitOnly"/>.</summary>
     internal const string CommitOnly = "commit";
 
@@ -140,6 +143,11 @@ internal static class Failures
             headers[Outcome] = Rejected;
         }
 
+        if (failure is RejectedException { Reason: RejectReason.KeyReused })
+        {
+            headers["X-Graft-Error"] = KeyReused;
+        }
+
         if (failure is OverloadedException overloaded)
         {
             headers.RetryAfter = Math.Max(1, Math.Ceiling(overloaded.RetryAfter.TotalSeconds))
@@ -232,6 +240,7 @@ internal static class Failures
             TransactionRefusedException { IsLockTimeout: true } => StatusCodes.Status503ServiceUnavailable,
             TransactionRefusedException => StatusCodes.Status409Conflict,
             RejectedException { Reason: RejectReason.Unauthorized } => StatusCodes.Status403Forbidden,
+            RejectedException { Reason: RejectReason.KeyReused } => StatusCodes.Status422UnprocessableEntity,
             RejectedException { Reason: RejectReason.TooLarge } => StatusCodes.Status413PayloadTooLarge,
             RejectedException { Reason: RejectReason.DiskFull } or DiskException { Error: DiskError.NoSpace } =>
                 StatusCodes.Status507InsufficientStorage,

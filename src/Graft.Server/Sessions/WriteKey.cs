@@ -30,6 +30,9 @@ internal sealed class WriteKey(ulong session, ulong number)
 
     internal ulong Session => session;
 
+    /// <summary>Computes the digest of the request; null if the request continues a transaction.</summary>
+    internal Func<ulong>? DigestRequest { private get; set; }
+
     /// <summary>Whether a write or commit was sent with this key.</summary>
     internal bool IsUsed => _next > 0;
 
@@ -53,7 +56,11 @@ internal sealed class WriteKey(ulong session, ulong number)
     internal WriteOptions NextWrite() => Take(_next, end: FirstCommit);
 
     /// <summary>Like <see cref="NextWrite"/>, for a transaction's commit.</summary>
-    internal WriteOptions NextCommit() => Take(Math.Max(_next, FirstCommit), end: AttemptsMax);
+    internal WriteOptions NextCommit() =>
+        Take(Math.Max(_next, FirstCommit), end: AttemptsMax) with
+        {
+            RequestDigest = DigestRequest?.Invoke() ?? RequestDigest.Commit,
+        };
 
     /// <summary>Called when a statement has completed, successfully or with a SQL error.</summary>
     internal void EndStatement() => IsSpent = IsUsed;

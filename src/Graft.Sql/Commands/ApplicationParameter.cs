@@ -15,6 +15,9 @@ internal static class ApplicationParameter
 
     internal static SqlParameter Of(string application) => new(Name, SqlValue.FromText(ForDisplay(application)));
 
+    /// <summary>Returns whether a parameter's name is that of this parameter.</summary>
+    internal static bool IsName(ReadOnlySpan<byte> name) => Ascii.Equals(name, Name);
+
     /// <summary>Returns the name in the body of a command or of a transaction's call, or an empty string.</summary>
     /// <exception cref="SqlFormatException">The request is malformed.</exception>
     internal static string Read(ReadOnlyMemory<byte> body)
@@ -30,7 +33,7 @@ internal static class ApplicationParameter
         items.ReadItem();
         while (items.ReadParameter(out ReadOnlyMemory<byte> name, out SqlValue value))
         {
-            if (value is { Kind: SqlValueKind.Text, Length: <= 4 * LengthMax } && Ascii.Equals(name.Span, Name))
+            if (value is { Kind: SqlValueKind.Text, Length: <= 4 * LengthMax } && IsName(name.Span))
             {
                 return ForDisplay(Encoding.UTF8.GetString(value.Bytes.Span));
             }

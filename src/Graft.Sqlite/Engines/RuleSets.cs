@@ -243,6 +243,7 @@ internal static class RuleSets
         ReleasedAs = null,
         AbortsFailedTransactions = true,
         ChecksValuesFirst = true,
+        ComparesRequests = true,
     };
 
     /// <summary>

@@ -468,6 +468,12 @@ internal sealed record SqlRules
     /// </summary>
     public bool ChecksValuesFirst { get; init; }
 
+    /// <summary>
+    /// A session stores a digest of each request, and a different request with the same sequence number is rejected.
+    /// Under earlier sets, that request gets the first one's result.
+    /// </summary>
+    public bool ComparesRequests { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

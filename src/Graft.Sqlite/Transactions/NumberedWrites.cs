@@ -121,7 +121,7 @@ internal sealed class NumberedWrites(GraftGroup group, TimeProvider time)
                 last = transient;
                 refusals += transient.Reason is RejectReason.Overloaded or RejectReason.ApplyHalted ? 1 : 0;
             }
-            catch (RejectedException) when (unknown is not null)
+            catch (RejectedException rejected) when (unknown is not null && rejected.Reason != RejectReason.KeyReused)
             {
                 // Only this attempt was rejected, for example for a full disk. The previous one may have taken effect.
                 _session.LeaveUnresolved(numbered.Session, numbered.Sequence);

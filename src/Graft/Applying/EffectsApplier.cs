@@ -105,7 +105,12 @@ internal sealed class EffectsApplier(IExecutingStateMachine? machine, SystemStat
             return null;
         }
 
-        SessionVerdict verdict = state.Sessions.Check(entry.Index, envelope, out SessionAnswer earlier);
+        SessionVerdict verdict = state.Sessions.Check(
+            entry.Index,
+            envelope,
+            out SessionAnswer earlier,
+            header.RequestDigest
+        );
         return verdict == SessionVerdict.Apply
             ? null
             : SessionOutcome.Of(entry, verdict, earlier) with

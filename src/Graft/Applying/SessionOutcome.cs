@@ -11,8 +11,14 @@ internal static class SessionOutcome
     internal static EntryOutcome Of(EntryId entry, SessionVerdict verdict, in SessionAnswer earlier) =>
         verdict switch
         {
-            SessionVerdict.Answered => new EntryOutcome(entry, RejectReason.None, earlier.Index, earlier.Answer),
-            SessionVerdict.TooLarge => new EntryOutcome(entry, RejectReason.TooLarge, earlier.Index, default),
+            SessionVerdict.Answered => new EntryOutcome(entry, RejectReason.None, earlier.Index, earlier.Answer)
+            {
+                EarlierDigest = earlier.RequestDigest,
+            },
+            SessionVerdict.TooLarge => new EntryOutcome(entry, RejectReason.TooLarge, earlier.Index, default)
+            {
+                EarlierDigest = earlier.RequestDigest,
+            },
             SessionVerdict.Forgotten => new EntryOutcome(entry, RejectReason.AnswerForgotten, entry.Index, default),
             SessionVerdict.Fenced => new EntryOutcome(
                 entry,

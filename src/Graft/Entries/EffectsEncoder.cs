@@ -36,6 +36,7 @@ internal readonly struct EffectsEncoder
     /// <param name="isNumbered">Whether the write has a session.</param>
     /// <param name="payloadBytesMax">The maximum size of an entry's payload.</param>
     /// <param name="resultBytesMax">The size of the largest result that the entry carries.</param>
+    /// <param name="requestDigest">The digest that the session stores with the result, or zero.</param>
     internal EffectsEncoder(
         ExecutionId id,
         ExecutionId @base,
@@ -45,7 +46,8 @@ internal readonly struct EffectsEncoder
         ReadOnlyMemory<byte> command,
         bool isNumbered,
         int payloadBytesMax,
-        int resultBytesMax = ResultBytesMax
+        int resultBytesMax = ResultBytesMax,
+        ulong requestDigest = 0
     )
     {
         bool isWhole = execution.Result.Length <= resultBytesMax || execution.RetainsResult;
@@ -55,7 +57,8 @@ internal readonly struct EffectsEncoder
         (_isNumbered, _partBytes) = (isNumbered, payloadBytesMax - EffectsPart.Overhead);
 
         int output = _effects.Length + _result.Length;
-        int room = payloadBytesMax - SizeWithBody(EffectsHeader.Size + _command.Length);
+        int digestBytes = requestDigest != 0 ? sizeof(ulong) : 0;
+        int room = payloadBytesMax - SizeWithBody(EffectsHeader.Size + digestBytes + _command.Length);
         bool overflows = output > room;
         Invariant.Check(room >= 0 && (!overflows || output <= EffectsHeader.OverflowBytesMax), room, output);
         Count = 1 + (overflows ? (output + _partBytes - 1) / _partBytes : 0);
@@ -68,7 +71,10 @@ internal readonly struct EffectsEncoder
             _result.Length,
             isWhole,
             overflows
-        );
+        )
+        {
+            RequestDigest = requestDigest,
+        };
     }
 
     /// <summary>The number of entries. The last is the final entry.</summary>
@@ -100,7 +106,7 @@ internal readonly struct EffectsEncoder
 
         Span<byte> body = (envelope with { Body = EntryBody.Effects }).WriteHeader(_isNumbered, into);
         _header.Write(body);
-        CopyOutput(0, body[EffectsHeader.Size.._header.CommandOffset]);
+        CopyOutput(0, body[EffectsHeader.Size.._header.OutputEnd]);
         _command.Span.CopyTo(body[_header.CommandOffset..]);
     }
 

@@ -12,8 +12,10 @@ namespace Graft;
 ///     48     4  number of parts, including overflow parts
 ///     52     4  length of the effects, e
 ///     56     4  length of the result, r
-///     60     1  flags: bit 0, the result is whole; bit 1, effects and result are in overflow parts
+///     60     1  flags: bit 0, the result is whole; bit 1, effects and result are in overflow parts;
+///               bit 2, a request digest precedes the command
 ///     61   e+r  the effects, then the result; absent with flag bit 1
+///      …     8  the request digest; only with flag bit 2
 ///      …     n  the command
 /// </code>
 /// </remarks>
@@ -43,12 +45,19 @@ internal readonly record struct EffectsHeader(
 
     private const byte WholeFlag = 1;
     private const byte OverflowFlag = 2;
+    private const byte DigestFlag = 4;
+
+    /// <summary>The digest that the session stores with the result, or zero.</summary>
+    internal ulong RequestDigest { get; init; }
 
     /// <summary>The total length of the effects and the result.</summary>
     internal int OutputLength => EffectsLength + ResultLength;
 
+    /// <summary>The offset of the end of the effects and the result from the start of the header.</summary>
+    internal int OutputEnd => Size + (Overflows ? 0 : OutputLength);
+
     /// <summary>The offset of the command from the start of the header.</summary>
-    internal int CommandOffset => Size + (Overflows ? 0 : OutputLength);
+    internal int CommandOffset => OutputEnd + (RequestDigest != 0 ? sizeof(ulong) : 0);
 
     internal void Write(Span<byte> into)
     {
@@ -59,6 +68,11 @@ internal readonly record struct EffectsHeader(
         BinaryPrimitives.WriteInt32LittleEndian(into[52..], EffectsLength);
         BinaryPrimitives.WriteInt32LittleEndian(into[56..], ResultLength);
         into[60] = (byte)((IsResultWhole ? WholeFlag : 0) | (Overflows ? OverflowFlag : 0));
+        if (RequestDigest != 0)
+        {
+            into[60] |= DigestFlag;
+            BinaryPrimitives.WriteUInt64LittleEndian(into[OutputEnd..], RequestDigest);
+        }
     }
 
     /// <summary>Parses the header, and checks its lengths against the entry. Never throws.</summary>
@@ -67,7 +81,7 @@ internal readonly record struct EffectsHeader(
     internal static bool TryRead(ReadOnlySpan<byte> body, out EffectsHeader header)
     {
         header = default;
-        if (body.Length < Size || body[60] > (WholeFlag | OverflowFlag))
+        if (body.Length < Size || body[60] > (WholeFlag | OverflowFlag | DigestFlag))
         {
             return false;
         }
@@ -82,9 +96,18 @@ internal readonly record struct EffectsHeader(
             (body[60] & WholeFlag) != 0,
             (body[60] & OverflowFlag) != 0
         );
-        return header.Id != default
+        bool isValid =
+            header.Id != default
             && header is { Parts: >= 0, EffectsLength: >= 0, ResultLength: >= 0 }
             && (long)header.EffectsLength + header.ResultLength
                 <= (header.Overflows ? OverflowBytesMax : body.Length - Size);
+        if (!isValid || (body[60] & DigestFlag) == 0)
+        {
+            return isValid;
+        }
+
+        _ = BinaryPrimitives.TryReadUInt64LittleEndian(body[header.OutputEnd..], out ulong digest);
+        header = header with { RequestDigest = digest };
+        return digest != 0;
     }
 }

@@ -24,6 +24,9 @@ internal readonly record struct EntryOutcome(
     /// <summary>What the rules of effects replication decided about the entry.</summary>
     internal EffectsFate Fate { get; init; }
 
+    /// <summary>For a duplicate, the digest of the request that has used the sequence number, or zero.</summary>
+    internal ulong EarlierDigest { get; init; }
+
     /// <inheritdoc cref="EffectsFate.Void"/>
     internal bool IsVoid => Fate == EffectsFate.Void;
 

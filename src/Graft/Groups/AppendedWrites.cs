@@ -163,6 +163,17 @@ internal sealed class AppendedWrites(
                 return;
             }
         }
+        else if (write.RequestDigest != 0 && outcome.EarlierDigest != 0 && write.RequestDigest != outcome.EarlierDigest)
+        {
+            WriteIntake.Fail(
+                write,
+                new RejectedException(
+                    RejectReason.KeyReused,
+                    "The write was not applied, because a different request has already used its idempotency key "
+                        + "(session and sequence number). Give each write its own key."
+                )
+            );
+        }
         else if (outcome.Refusal == RejectReason.None)
         {
             // An entry with effects may carry only a summary of the result.

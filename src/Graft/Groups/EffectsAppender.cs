@@ -111,7 +111,8 @@ internal sealed class EffectsAppender(
             job.Command,
             isNumbered,
             CommandBytesMax + EntryOverhead,
-            isNumbered && areSessionsFull() ? EffectsEncoder.SmallResultBytesMax : EffectsEncoder.ResultBytesMax
+            isNumbered && areSessionsFull() ? EffectsEncoder.SmallResultBytesMax : EffectsEncoder.ResultBytesMax,
+            queued.Write.RequestDigest
         );
         if (job.NeedsIndex && job.At.Index != core.Log.Last.Index + (ulong)(_sizes.Count + effects.Count))
         {

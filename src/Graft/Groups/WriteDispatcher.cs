@@ -82,6 +82,11 @@ internal sealed class WriteDispatcher(
             return Decision.Dispatch;
         }
 
+        if (next.Number != default && write.RequestDigest == 0)
+        {
+            write.RequestDigest = intake.DigestOf(write);
+        }
+
         switch (next.Number == default ? SessionVerdict.Apply : applier.State.Sessions.Peek(next.Envelope))
         {
             // The earlier attempt may still be rejected or become void. Fencing the number now would then fail a write

@@ -103,6 +103,12 @@ internal sealed class WriteIntake : IResumingGroup
         PendingWrite write = _pool.Rent();
         Instant now = _services.Clock.Now;
         write.Begin(form, command, options, now + timeout, hops);
+        if (options.RequestDigest != 0 && _commands is not IComparingGate { ComparesRequests: true })
+        {
+            // The leader may be too old to parse a forwarded digest.
+            write.Options = options with { RequestDigest = 0 };
+        }
+
         write.NeedsValidation =
             form == WriteForm.Command
             && _commands is not null
@@ -251,6 +257,13 @@ internal sealed class WriteIntake : IResumingGroup
             ? known.Admit(command)
             : command;
 
+    /// <summary>Returns the digest of a numbered command's request, or zero if it isn't compared.</summary>
+    /// <remarks>A node never reuses its own numbers, so a write without a key needs no digest.</remarks>
+    internal ulong DigestOf(PendingWrite write) =>
+        Origin.IsOfNodes(write.Options.Session) || _commands is not IComparingGate { ComparesRequests: true } gate ? 0
+        : write.Options.RequestDigest != 0 ? write.Options.RequestDigest
+        : gate.DigestOf(write.Command);
+
     /// <inheritdoc cref="IMarkingGate.Unmark"/>
     internal ReadOnlyMemory<byte> Unmark(ReadOnlyMemory<byte> command) =>
         _commands is IMarkingGate gate ? gate.Unmark(command) : command;
@@ -337,10 +350,12 @@ internal sealed class WriteIntake : IResumingGroup
     /// </summary>
     internal static void Fail(PendingWrite write, Exception exception)
     {
-        // This attempt's result is not conclusive if another node may have received an earlier attempt. Only a fence is
-        // conclusive, because a fence applies to the sequence number and so to all attempts.
+        // This attempt's result is not conclusive if another node may have received an earlier attempt, unless a fence
+        // or another request has used up the sequence number.
         bool isOfAttempt =
-            exception is SessionExpiredException or RejectedException { Reason: not RejectReason.Fenced };
+            exception
+            is SessionExpiredException
+                or RejectedException { Reason: not (RejectReason.Fenced or RejectReason.KeyReused) };
         write.TryFail(
             write.IsInDoubt && isOfAttempt && !Planted.DoubtForgotten
                 ? new UnknownOutcomeException(

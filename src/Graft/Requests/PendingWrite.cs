@@ -64,6 +64,9 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     /// </summary>
     internal bool NeedsValidation { get; set; }
 
+    /// <summary>The digest with which the leader executes or compares the request, or zero for none.</summary>
+    internal ulong RequestDigest { get; set; }
+
     /// <summary>The meters that measure this write, or null if the write is not measured.</summary>
     internal GroupMeters? Meters { get; set; }
 
@@ -104,7 +107,7 @@ internal sealed class PendingWrite : IValueTaskSource<WriteResult>, IThreadPoolW
     )
     {
         (Form, Command, Options, Deadline, Hops, Entry) = (form, command, options, deadline, hops, default);
-        (IsInDoubt, _isEnded, _holders) = (false, 0, 2);
+        (IsInDoubt, RequestDigest, _isEnded, _holders) = (false, 0, 0, 2);
         (Meters, Trace, AppendedAt, LoopScore, _resumer, _isAwaitedAnywhere) = (null, null, 0, 0, null, false);
 
         // When called while a connection's requests are being read, the continuation is our own short code and may run

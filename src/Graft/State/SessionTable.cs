@@ -158,9 +158,10 @@ internal sealed class SessionTable
     }
 
     /// <summary>
-    /// Checks a command's sequence number, and registers a new number. <see cref="Record"/> adds the response later.
+    /// Checks a command's sequence number, and registers a new number with the digest of its request, if any.
+    /// <see cref="Record"/> adds the response later.
     /// </summary>
-    internal SessionVerdict Check(LogIndex index, in EntryEnvelope envelope, out SessionAnswer answer)
+    internal SessionVerdict Check(LogIndex index, in EntryEnvelope envelope, out SessionAnswer answer, ulong digest = 0)
     {
         using Lock.Scope locked = _gate.EnterScope();
         answer = default;
@@ -199,6 +200,9 @@ internal sealed class SessionTable
                 default,
                 envelope.Form == WriteForm.Fence ? CachedResponseState.Fenced : CachedResponseState.Kept
             )
+            {
+                RequestDigest = digest,
+            }
         );
         Rows?.MarkChanged(new StateKey(StateRowKind.Answer, session.Id, envelope.Sequence));
         if (session.Answers.Count > AnswersMax)
@@ -313,7 +317,11 @@ internal sealed class SessionTable
             long size = 12;
             foreach (Session session in _sessions.Values)
             {
-                size += SessionHead + (session.Answers.Count * (long)AnswerHead) + session.AnswerBytes;
+                size += SessionHead;
+                foreach ((_, SessionAnswer answer) in session.Answers.Items)
+                {
+                    size += AnswerHead + answer.Size;
+                }
             }
 
             return size;
@@ -338,10 +346,10 @@ internal sealed class SessionTable
             {
                 BinaryPrimitives.WriteUInt64LittleEndian(into, sequence);
                 BinaryPrimitives.WriteUInt64LittleEndian(into[8..], answer.Index.Value);
-                into[16] = (byte)answer.Fate;
-                BinaryPrimitives.WriteInt32LittleEndian(into[17..], answer.Answer.Length);
-                answer.Answer.Span.CopyTo(into[AnswerHead..]);
-                into = into[(AnswerHead + answer.Answer.Length)..];
+                into[16] = answer.StoredFate;
+                BinaryPrimitives.WriteInt32LittleEndian(into[17..], answer.Size);
+                answer.Write(into[AnswerHead..]);
+                into = into[(AnswerHead + answer.Size)..];
             }
         }
     }
@@ -408,17 +416,16 @@ internal sealed class SessionTable
                 return false;
             }
 
-            var answer = new SessionAnswer(
-                new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..])),
-                bytes.Slice(AnswerHead, length).ToArray(),
-                (CachedResponseState)bytes[16]
-            );
-            if (!session.Answers.TryAdd(BinaryPrimitives.ReadUInt64LittleEndian(bytes), answer))
+            var index = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes[8..]));
+            if (
+                !SessionAnswer.TryRead(index, bytes[16], bytes.Slice(AnswerHead, length), out SessionAnswer answer)
+                || !session.Answers.TryAdd(BinaryPrimitives.ReadUInt64LittleEndian(bytes), answer)
+            )
             {
                 return false;
             }
 
-            session.AnswerBytes += length;
+            session.AnswerBytes += answer.Answer.Length;
             bytes = bytes[(AnswerHead + length)..];
         }
 
@@ -466,10 +473,10 @@ internal sealed class SessionTable
             return null;
         }
 
-        byte[] bytes = new byte[AnswerRowHead + answer.Answer.Length];
+        byte[] bytes = new byte[AnswerRowHead + answer.Size];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, answer.Index.Value);
-        bytes[8] = (byte)answer.Fate;
-        answer.Answer.Span.CopyTo(bytes.AsSpan(AnswerRowHead));
+        bytes[8] = answer.StoredFate;
+        answer.Write(bytes.AsSpan(AnswerRowHead));
         return bytes;
     }
 
@@ -502,11 +509,12 @@ internal sealed class SessionTable
             return false;
         }
 
-        var answer = new SessionAnswer(
-            new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes)),
-            bytes[AnswerRowHead..].ToArray(),
-            (CachedResponseState)bytes[8]
-        );
+        var index = new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(bytes));
+        if (!SessionAnswer.TryRead(index, bytes[8], bytes[AnswerRowHead..], out SessionAnswer answer))
+        {
+            return false;
+        }
+
         session.AnswerBytes += answer.Answer.Length;
         _answerBytes += answer.Answer.Length;
         return session.Answers.TryAdd(key.Number, answer);

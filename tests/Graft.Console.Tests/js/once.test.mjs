@@ -55,6 +55,13 @@ test('A rejected write is not retried', async () => {
   assert.equal(results[0], 'No.');
 });
 
+test('A write whose key another request has used fails for good, and the next one gets a new session', async () => {
+  const { keys, results } = await run([failure(0), failure(422, 'rejected'), 'next']);
+
+  assert.deepEqual(keys, ['1/1', '1/1', '2/2']);
+  assert.deepEqual(results, ['No.', 'next']);
+});
+
 test('A new session is opened when the first one expires', async () => {
   const { keys } = await run([failure(409), 'done']);
 

@@ -29,15 +29,17 @@ public sealed class WriteFateTests
         Assert.Equal(RejectReason.DiskFull, Assert.IsType<RejectedException>(end).Reason);
     }
 
-    [Fact]
-    public async Task A_fence_applies_to_all_attempts()
+    [Theory]
+    [InlineData(RejectReason.Fenced)]
+    [InlineData(RejectReason.KeyReused)]
+    public async Task A_used_up_number_applies_to_all_attempts(RejectReason reason)
     {
         var fate = new WriteFate("");
         fate.Judge(await InDoubtAsync(), Numbered);
 
-        GraftException? end = fate.Judge(await RefusedAsync(RejectReason.Fenced), Numbered);
+        GraftException? end = fate.Judge(await RefusedAsync(reason), Numbered);
 
-        Assert.Equal(RejectReason.Fenced, Assert.IsType<RejectedException>(end).Reason);
+        Assert.Equal(reason, Assert.IsType<RejectedException>(end).Reason);
     }
 
     [Fact]

@@ -20,6 +20,9 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
 
     private readonly Dictionary<string, string> _tokens = [];
 
+    // The database file that was uploaded with each key, because a retry must send the same file.
+    private readonly Dictionary<string, byte[]> _uploads = [];
+
     private GraftServer Server => cluster.First.Server;
 
     private static CancellationToken Over => TestContext.Current.CancellationToken;
@@ -340,7 +343,8 @@ public sealed class IdempotencyKeyTests(SecuredServer cluster) : IClassFixture<S
                         "POST /db/execute",
                         """["DELETE FROM t WHERE rowid = (SELECT max(rowid) FROM t)"]"""
                     );
-                    return await cluster.First.Client.SendBytesAsync(route.Path, file.ToArray(), Headers("root", key));
+                    _uploads.TryAdd(key, file.ToArray());
+                    return await cluster.First.Client.SendBytesAsync(route.Path, _uploads[key], Headers("root", key));
                 }
 
             case "POST /api/v1/transactions/commit":

@@ -44,7 +44,11 @@ export class Writer {
         const { status, outcome } = /** @type {Failure} */ (error);
         const isLost = status === 0 || outcome === 'unknown';
         isUnsure ||= isLost && key !== null;
-        if (status === 409 && !isUnsure && attempt === 1) {
+        if (status === 422) {
+          // A different request has used the key, so no attempt was applied. The session's other keys may be used too.
+          this.#forget();
+          throw error;
+        } else if (status === 409 && !isUnsure && attempt === 1) {
           // The session expired after an hour without writes.
           this.#forget();
           key = null;
