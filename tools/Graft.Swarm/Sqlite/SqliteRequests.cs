@@ -196,6 +196,9 @@ internal sealed class SqliteRequests(bool upgradesFromPrevious, bool limitsFts4,
             await machine.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
             var batch = new CommandBatch();
             batch.Add(machine.Proposal, default);
+            await machine.ApplyAsync(batch);
+            await machine.CommitAsync(new StateCommit(default, [], ReplacesRows: false));
+            batch = new CommandBatch();
             batch.Add(
                 SqlWire.Encode(
                     new SqlRequest([
