@@ -58,7 +58,8 @@ internal sealed class DatabaseConverter(GraftGroup group, SqliteStateMachine mac
             }
         }
 
-        return !machine.HasAgreed || (Gate.IsPending && (machine.NeedsNewerRules || !Gate.IsWrapped));
+        // While a state is being opened, the current engine may not be the agreed one yet.
+        return machine.AgreedRules is null || (Gate.IsPending && (machine.NeedsNewerRules || !Gate.IsWrapped));
     }
 
     /// <summary>Asks the members whether they are ready for the switch, without comparing their states.</summary>
