@@ -116,8 +116,8 @@ groups:
         annotations:
           summary: "The database is damaged on all nodes: restore a backup"
           description: >-
-            Under effects replication, the database has structural damage on all nodes. Restore a backup or the archive.
-          docs: docs/server/replication-modes.md docs/operations/damage.md#the-database-is-damaged-on-all-nodes
+            The database has structural damage on all nodes. Restore a backup or the archive.
+          docs: docs/operations/damage.md#the-database-is-damaged-on-all-nodes
 
       - alert: GraftExecutorFailing
         expr: graft_health_node_condition{graft_condition="executor"} > 0

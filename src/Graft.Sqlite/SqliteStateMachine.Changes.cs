@@ -87,6 +87,10 @@ public sealed partial class SqliteStateMachine
                 cancellation
             )
             : ValueTask.FromResult(
-                ChangePage.Encode(HasAgreed ? ChangeErrors.StatementReplication : ChangeErrors.Disabled())
+                ChangePage.Encode(
+                    Conversion.WhyNot("stream row changes") is { } reason
+                        ? ChangeErrors.Unconverted(reason)
+                        : ChangeErrors.Disabled()
+                )
             );
 }

@@ -9,8 +9,8 @@ internal static class ChangeErrors
     private const string StartOver =
         "start over with a copy of the rows and no position ('graft changes --rows', or the option IncludeRows)";
 
-    internal static ChangeStreamException StatementReplication =>
-        Of(ChangeStreamError.StatementReplication, NeedsEffects);
+    internal static ChangeStreamException Unconverted(string reason) =>
+        Of(ChangeStreamError.StatementReplication, reason);
 
     internal static ChangeStreamException Disabled(string? database = null) =>
         Of(

@@ -115,13 +115,13 @@ public sealed class RestoreAllTests : IDisposable
     [InlineData("no extension", "--extension bucket@1=FILE")]
     [InlineData("no extension on a follower", "bare lacks bucket@1")]
     [InlineData("no extension to infer", "needs the missing function bucket")]
-    [InlineData("statements", "requires effects replication")]
+    [InlineData("statements", "converted:")]
     [InlineData("witness", "has a witness")]
     [InlineData("archive, existing", "already has a database 'shop'")]
     [InlineData("archive, database limit", "database shop: the limit is 1 named database")]
     [InlineData("archive, no extension", "--extension bucket@1=FILE")]
     [InlineData("archive, no extension on a follower", "bare lacks bucket@1")]
-    [InlineData("archive, statements", "requires effects replication")]
+    [InlineData("archive, statements", "converted:")]
     public async Task A_problem_with_the_last_database_fails_both_runs_and_changes_nothing(string problem, string text)
     {
         string source = problem.StartsWith("archive", StringComparison.Ordinal) ? Archive : Saved;

@@ -136,7 +136,6 @@ public sealed class DriverApiTests(SecuredServer cluster) : IClassFixture<Secure
     [Fact]
     public async Task Temporary_tables_need_no_stream_and_survive_lost_responses()
     {
-        Assert.SkipUnless(cluster.First.Server.Database.Machine.CarriesConnections, "requires effects replication");
         await _driver.RunAsync("CREATE TEMP TABLE seen(a)", "INSERT INTO seen VALUES (1)");
         await _driver.RunAsync("CREATE TEMP TRIGGER copy AFTER INSERT ON t BEGIN INSERT INTO seen VALUES (new.a); END");
         Assert.Null(_driver.Baton);
