@@ -90,7 +90,7 @@ internal static class GraftProgram
     // Disable response files: an argument that starts with @ is ordinary SQL, not a file name.
     private static ParseResult Parse(IReadOnlyList<string> typed, Globals globals, Terminal terminal) =>
         GraftTree
-            .Build(globals, terminal, typed is [var first, ..] ? first : null, ExecVerb.IsSql(typed))
+            .Build(globals, terminal, typed is [var first, ..] ? first : null)
             .Parse([.. typed], new ParserConfiguration { ResponseFileTokenReplacer = null });
 
     private static Task<int> InvokeAsync(ParseResult parsed, IReadOnlyList<string> typed, Terminal terminal) =>

@@ -53,10 +53,7 @@ internal static class GraftTree
     /// The first argument. If this is a command name, only that command is built, which saves about a tenth of the run
     /// time.
     /// </param>
-    /// <param name="isSqlExec">
-    /// Whether <c>exec</c> is followed by SQL, rather than by a program after <c>--</c>.
-    /// </param>
-    internal static RootCommand Build(Globals globals, Terminal terminal, string? first = null, bool isSqlExec = false)
+    internal static RootCommand Build(Globals globals, Terminal terminal, string? first = null)
     {
         var root = new RootCommand(HelpText.Tagline);
         foreach (Option standard in root.Options)
@@ -87,25 +84,15 @@ internal static class GraftTree
         }
 
         var verbs = new VerbBuilder(globals, terminal);
-        if (first is not null and not ExecVerb.Name && Verbs.TryGetValue(first, out Func<VerbBuilder, GraftVerb>? only))
+        if (first is not null && Verbs.TryGetValue(first, out Func<VerbBuilder, GraftVerb>? only))
         {
             root.Subcommands.Add(only(verbs));
             return root;
         }
 
-        // "graft exec SQL" is a legacy alias of "graft command SQL".
-        foreach ((string name, Func<VerbBuilder, GraftVerb> build) in Verbs)
+        foreach (Func<VerbBuilder, GraftVerb> build in Verbs.Values)
         {
-            if (name != ExecVerb.Name || !isSqlExec)
-            {
-                GraftVerb verb = build(verbs);
-                if (!isSqlExec)
-                {
-                    verb.Aliases.Remove(ExecVerb.Name);
-                }
-
-                root.Subcommands.Add(verb);
-            }
+            root.Subcommands.Add(build(verbs));
         }
 
         root.Subcommands.Add(CompletionVerb.Build(terminal));

@@ -219,12 +219,18 @@ public sealed class RunTests
         Assert.DoesNotContain("writes are archived", checks.ToString(), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task The_older_name_of_graft_command_still_takes_sql()
+    [Theory]
+    [InlineData("exec")]
+    [InlineData("exec", "DELETE FROM t")]
+    [InlineData("exec", "-")]
+    [InlineData("exec", "-f", "more.sql")]
+    [InlineData("--json", "exec", "-p", "name=ada", "INSERT INTO t VALUES (:name)")]
+    [InlineData("exec", "python", "manage.py", "migrate")]
+    public async Task Exec_without_the_separator_runs_nothing_and_names_both_commands(params string[] typed)
     {
-        TestTerminal graft = await new TestTerminal().ExpectAsync((int)FailureCode.Usage, "exec", "a", "b");
+        TestTerminal graft = await new TestTerminal().ExpectAsync((int)FailureCode.Usage, typed);
 
-        Assert.Contains("graft command", graft.Error, StringComparison.Ordinal);
+        Assert.Contains("graft command SQL", graft.Error, StringComparison.Ordinal);
         Assert.Contains("graft exec -- PROGRAM", graft.Error, StringComparison.Ordinal);
     }
 

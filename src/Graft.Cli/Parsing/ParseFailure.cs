@@ -104,10 +104,7 @@ internal static class ParseFailure
                 : command.Arguments.Any(argument => argument.Name == "sql") && !isFlag
                     ? ["put the SQL in quotes to pass it as a single argument"]
                 : [],
-            Hints =
-                unknown == "join" ? ["graft start ADDRESS -c PEER", help]
-                : parsed.CommandResult.IdentifierToken.Value == "exec" ? ["graft exec -- PROGRAM ARGUMENTS", help]
-                : [help],
+            Hints = unknown == "join" ? ["graft start ADDRESS -c PEER", help] : [help],
         };
     }
 

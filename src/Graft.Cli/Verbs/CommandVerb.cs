@@ -46,7 +46,6 @@ internal static class CommandVerb
                 "an outcome is unknown. Rows that the SQL returns are not printed.",
             ],
         };
-        verb.Aliases.Add("exec");
         input.AddTo(verb);
         verb.Options.Add(continueOnError);
         verb.Options.Add(timeLimit);

@@ -18,13 +18,6 @@ internal static class ExecVerb
         HelpName = "dir",
     };
 
-    /// <summary>
-    /// Whether <c>exec</c> is used as the legacy alias of <c>graft command</c>, with SQL rather than a program.
-    /// </summary>
-    internal static bool IsSql(IReadOnlyList<string> typed) =>
-        typed.Contains(Name, StringComparer.Ordinal)
-        && !typed.Any(static word => word is "--" or "--help" or "-h" or "help");
-
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var verb = new GraftVerb(Name, "Run a command against a database managed by graft run", VerbGroup.Membership)
@@ -46,8 +39,6 @@ internal static class ExecVerb
                 "on every machine, use graft exec -q in that job.",
                 "Your command runs as the same operating system user as the application. Only",
                 "that user and root can use graft exec.",
-                "If you pass SQL and omit the -- separator, graft exec runs the SQL in the same",
-                "way as graft command.",
             ],
         };
         return verbs.With(verb, RunAsync);
@@ -58,9 +49,12 @@ internal static class ExecVerb
         (string[] before, string[] command) = TrailingArguments.Split(run.Typed, Words);
         if (command.Length == 0 || before.Length > 0)
         {
-            throw Failure.Usage(
-                "expected the command and all of its arguments after --",
-                "graft exec -- python manage.py migrate"
+            throw new FailureException(
+                new Failure(FailureCode.Usage, "expected the command and all of its arguments after --")
+                {
+                    Facts = ["graft exec runs a program. To run SQL, use graft command"],
+                    Hints = ["graft exec -- PROGRAM ARGUMENTS", "graft command SQL"],
+                }
             );
         }
 
