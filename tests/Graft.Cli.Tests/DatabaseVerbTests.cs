@@ -10,6 +10,17 @@ public sealed class DatabaseVerbTests(ImportServer server) : IClassFixture<Impor
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task A_size_limit_without_space_for_data_is_a_usage_error()
+    {
+        TestTerminal refused = await server.RunAsync(2, "database", "create", "tiny", "--max-size", "16KiB");
+
+        Assert.Contains("--max-size must be at least 32", refused.Talk, StringComparison.Ordinal);
+        await server.RunAsync(0, "database", "create", "tiny", "--max-size", "32KiB");
+        await server.RunAsync(0, "database", "drop", "tiny", "--yes");
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task A_database_is_created_listed_and_dropped_only_with_confirmation()
     {
         await server.RunAsync(0, "database", "create", "Blog", "--max-size", "5MiB");

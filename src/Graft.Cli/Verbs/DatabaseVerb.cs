@@ -54,9 +54,17 @@ internal static class DatabaseVerb
                 : throw Failure.Usage($"--max-size: expected a size such as 500MiB or 5GiB, found '{text}'");
             string target = Checked(run.Typed.GetValue(name)!);
             string? source = run.Typed.GetValue(from) is { } other ? DatabaseNames.Normalize(Checked(other)) : null;
+            if (source is null && maxBytes is > 0 and < DatabaseLifecycle.SizeLimitMin)
+            {
+                throw Failure.Usage(
+                    $"--max-size must be at least {ByteSizes.Format(DatabaseLifecycle.SizeLimitMin)}, "
+                        + "or the database has no space for data"
+                );
+            }
+
             if (source is not null)
             {
-                // The node's status 404 for a missing source would look like that of an older release.
+                // The node's status 404 for a missing source would look like that of a missing route.
                 await DatabaseCalls.FindAsync(run, source, id: null, cancellation);
             }
 

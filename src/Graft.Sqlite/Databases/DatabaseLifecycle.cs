@@ -7,7 +7,7 @@ namespace Graft.Sqlite;
 internal sealed class DatabaseLifecycle(DatabaseHost host)
 {
     // An empty database occupies half of this.
-    private const long SizeLimitMin = 32 << 10;
+    internal const long SizeLimitMin = 32 << 10;
 
     private static readonly TimeSpan CopyCheckMax = TimeSpan.FromSeconds(2);
 
