@@ -1,10 +1,10 @@
 using System.Text;
+using Wcwidth;
 
 namespace Graft.Cli;
 
 /// <summary>
-/// Measures text in terminal cells. Combining marks have no width. East Asian wide characters and the most common emoji
-/// take two cells.
+/// Measures text in terminal cells. Combining marks have no width. East Asian wide characters and emoji take two cells.
 /// </summary>
 internal static class CellWidth
 {
@@ -31,20 +31,7 @@ internal static class CellWidth
         return text[..end];
     }
 
-    internal static int Of(Rune rune) =>
-        rune.Value switch
-        {
-            < 0x300 => 1,
-            >= 0x1100 and <= 0x115F or >= 0x2E80 and <= 0x303E or >= 0x3041 and <= 0xA4CF or >= 0xAC00 and <= 0xD7A3 =>
-                2,
-            >= 0xF900 and <= 0xFAFF or >= 0xFE30 and <= 0xFE6F or >= 0xFF00 and <= 0xFF60 or >= 0xFFE0 and <= 0xFFE6 =>
-                2,
-            >= 0x1F300 and <= 0x1F64F or >= 0x1F900 and <= 0x1F9FF or >= 0x20000 and <= 0x3FFFD => 2,
-            _ => Rune.GetUnicodeCategory(rune)
-                is System.Globalization.UnicodeCategory.NonSpacingMark
-                    or System.Globalization.UnicodeCategory.EnclosingMark
-                    or System.Globalization.UnicodeCategory.Format
-                ? 0
-                : 1,
-        };
+    // ASCII text doesn't load the library's tables, which would delay every command. A control character has a
+    // negative width there.
+    private static int Of(Rune rune) => rune.IsAscii ? 1 : Math.Max(0, UnicodeCalculator.GetWidth(rune));
 }
