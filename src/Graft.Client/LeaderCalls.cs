@@ -144,7 +144,7 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         NoLeaderReason is RejectReason.NoQuorum or RejectReason.TimedOut && deadline.Elapsed >= options.OutagePatience;
 
     /// <exception cref="RejectedException">
-    /// All reachable nodes belong to another cluster or reject this client's credential.
+    /// All reachable nodes belong to another cluster, run an unsupported release, or reject this client's credential.
     /// </exception>
     /// <exception cref="GraftException">The TLS settings match no node's.</exception>
     internal void ThrowIfForeign(WriteFate? fate = null)

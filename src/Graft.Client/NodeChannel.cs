@@ -184,7 +184,7 @@ internal sealed class NodeChannel : IAsyncDisposable
 
         try
         {
-            CallConnection connection = await CallConnection.OpenAsync(
+            CallConnection connection = await ReleaseCheck.OpenAsync(
                 _nodes.Group.Select(
                     new CallConnectionOptions
                     {

@@ -18,7 +18,6 @@ public sealed partial class MessageTextTests
         ["src/Graft.EntityFrameworkCore/GraftDatabaseCreator.cs"] = "SQLite reports an existing table as SQLITE_ERROR",
         ["src/Graft.EntityFrameworkCore/GraftDatabaseModelFactory.cs"] =
             "SQLite reports a missing function or module as SQLITE_ERROR, and only the message names it",
-        ["src/Graft.Sql/Calls/SqlParts.cs"] = "the replicated result of a frozen rule set has no distinct code",
         ["src/Graft.Sql/Commands/CommitReference.cs"] = "released leaders reject a reference without a distinct code",
         ["src/Graft.Sqlite/Applying/StatementErrors.cs"] =
             "SQLite reports a misplaced VACUUM as SQLITE_ERROR, and its constraint errors contain names to redact",

@@ -22,8 +22,6 @@ public sealed class KnownGroupsTests
 
     private static RejectedException Forbidden => new(RejectReason.Unauthorized, "Not permitted.");
 
-    private static RejectedException Unknown => new(RejectReason.Malformed, $"This node {StableText.UnknownMethod}.");
-
     [Fact]
     public void A_client_that_may_list_the_members_may_list_the_groups() =>
         Play(async () =>
@@ -46,9 +44,9 @@ public sealed class KnownGroupsTests
         {
             await StartAsync(MemberKind.Voter);
 
-            RejectAfterHealthReport(new RejectedException(reason, "Not now."), int.MaxValue);
+            RejectAfterHealthReport(new RejectedException(reason, "Not now."));
             TestTerminal check = await _cluster.NewTerminal().ExpectAsync(code, Arguments("status", "--check"));
-            RejectAfterHealthReport(new RejectedException(reason, "Not now."), int.MaxValue);
+            RejectAfterHealthReport(new RejectedException(reason, "Not now."));
             TestTerminal status = await _cluster.NewTerminal().ExpectAsync(0, Arguments("status"));
 
             Assert.Contains(text, check.Talk, StringComparison.Ordinal);
@@ -56,51 +54,18 @@ public sealed class KnownGroupsTests
             Assert.Matches($"other groups is unknown: .*{text}", status.Out);
         });
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void An_older_node_passes_the_check_for_any_user(bool isAdministrator) =>
+    [Fact]
+    public void A_witness_does_not_answer_for_busy_members() =>
         Play(async () =>
         {
-            await StartAsync(MemberKind.Voter);
-            RejectAfterHealthReport(isAdministrator ? Unknown : Forbidden, 1);
-
-            TestTerminal check = await _cluster.NewTerminal().ExpectAsync(0, Arguments("status", "--check"));
-
-            Assert.StartsWith("OK ", check.Out, StringComparison.Ordinal);
-        });
-
-    [Theory]
-    [InlineData(MemberKind.Witness)]
-    [InlineData(MemberKind.Voter)]
-    public void A_witness_or_an_older_node_does_not_answer_for_busy_members(MemberKind third) =>
-        Play(async () =>
-        {
-            MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter, third);
+            MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter, MemberKind.Witness);
             _guards[0].Reject = _guards[1].Reject = static _ => Busy;
-            _guards[2].Reject = _ => third == MemberKind.Witness ? null : Unknown;
 
             FailureException failed = await Assert.ThrowsAsync<FailureException>(() =>
                 OtherGroups.QueryAsync(NewInvocation(), view, Cancellation)
             );
 
             Assert.Equal(FailureCode.Unreachable, failed.Failure.Code);
-        });
-
-    [Fact]
-    public void An_older_node_answers_for_an_unreachable_member_only_on_the_last_attempt() =>
-        Play(async () =>
-        {
-            MembersView view = await StartAsync(MemberKind.Voter, MemberKind.Voter);
-            _guards[0].Reject = static _ => Unknown;
-            Invocation run = NewInvocation();
-            await using CallConnection first = await run.Lines.OpenAsync(run, _nodes[0].Address, Limit, Cancellation);
-
-            Assert.Null(await OtherGroups.TryQueryAsync(run, view, Cancellation));
-            Assert.Same(
-                OtherGroups.None,
-                await OtherGroups.TryQueryAsync(run, view, Cancellation, isLastAttempt: true)
-            );
         });
 
     [Fact]
@@ -260,13 +225,13 @@ public sealed class KnownGroupsTests
     }
 
     // A guard sees the request for the groups as ListMembers. The status command sends it after the health report.
-    private void RejectAfterHealthReport(RejectedException rejection, int count)
+    private void RejectAfterHealthReport(RejectedException rejection)
     {
-        int left = 0;
+        bool hasReported = false;
         _guards[0].Reject = method =>
         {
-            left = method == CallMethod.Vitals ? count : left;
-            return method == CallMethod.ListMembers && left-- > 0 ? rejection : null;
+            hasReported |= method == CallMethod.Vitals;
+            return method == CallMethod.ListMembers && hasReported ? rejection : null;
         };
     }
 

@@ -24,18 +24,17 @@ public sealed class PlainLoginTests : IDisposable
     public void Dispose() => _listener.Dispose();
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_node_that_takes_no_proof_gets_the_password_only_if_that_is_allowed(bool isAllowed)
+    [InlineData("401 Unauthorized", (int)FailureCode.Auth)]
+    [InlineData("400 Bad Request", (int)FailureCode.Error)]
+    public async Task A_server_that_sends_no_challenge_never_gets_the_password(string status, int code)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "0.0.0.0 leads nowhere here.");
-        _ = ServeAsync("401 Unauthorized", "");
+        _ = ServeAsync(status, "");
 
-        TestTerminal graft = await RunAsync(isAllowed ? 0 : 4, isAllowed ? ["--plain-login"] : []);
+        await RunAsync(code);
 
-        Assert.Equal(isAllowed, _heard.ToString().Contains(Sent, StringComparison.Ordinal));
-        Assert.Equal(!isAllowed, graft.Talk.Contains("over an unencrypted connection", StringComparison.Ordinal));
-        Assert.Equal(!isAllowed, graft.Talk.Contains("--plain-login", StringComparison.Ordinal));
+        Assert.Contains("/challenge", _heard.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("Authorization", _heard.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -46,7 +45,7 @@ public sealed class PlainLoginTests : IDisposable
         string nonce = Convert.ToBase64String(new byte[32]);
         _ = ServeAsync("200 OK", $$"""{"required":true,"nonce":"{{nonce}}","salt":"AAAA","iterations":100000}""");
 
-        await RunAsync(0, ["--plain-login"]);
+        await RunAsync(0);
 
         Assert.Contains("Authorization: Graft ", _heard.ToString(), StringComparison.Ordinal);
         Assert.DoesNotContain(Sent, _heard.ToString(), StringComparison.Ordinal);
@@ -58,16 +57,16 @@ public sealed class PlainLoginTests : IDisposable
         Assert.SkipUnless(OperatingSystem.IsLinux(), "0.0.0.0 leads nowhere here.");
         _ = ServeAsync("503 Service Unavailable", "this node is starting");
 
-        TestTerminal graft = await RunAsync((int)FailureCode.NoQuorum, []);
+        TestTerminal graft = await RunAsync((int)FailureCode.NoQuorum);
 
         Assert.Contains("this node is starting", graft.Talk, StringComparison.Ordinal);
         Assert.DoesNotContain("/login/link", _heard.ToString(), StringComparison.Ordinal);
     }
 
-    private async Task<TestTerminal> RunAsync(int code, string[] flags)
+    private async Task<TestTerminal> RunAsync(int code)
     {
         var graft = new TestTerminal { Variables = { ["GRAFT_PASSWORD"] = Password } };
-        return await graft.ExpectAsync(code, ["dashboard", "-c", $"0.0.0.0:{Port}", "--user", "ada", .. flags]);
+        return await graft.ExpectAsync(code, "dashboard", "-c", $"0.0.0.0:{Port}", "--user", "ada");
     }
 
     // A fake node that handles only the requests that the command sends.

@@ -22,7 +22,7 @@ public sealed class UploadProgressTests
         Assert.EndsWith("waiting for all nodes to verify and apply the upload ...\n", shown, StringComparison.Ordinal);
     }
 
-    /// <summary>An older node does not report progress, but still performs the load.</summary>
+    /// <summary>The load continues even if the query for its progress fails.</summary>
     [Fact]
     public async Task Nothing_is_shown_if_the_node_reports_no_progress() =>
         Assert.Equal(

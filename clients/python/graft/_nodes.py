@@ -163,7 +163,10 @@ class Nodes:
         response = read_rejection(reply)
         message = f"{self._host}: {response.message}"
         if reply.status in (404, 405) and response.code != "NAMESPACE_NOT_FOUND":
-            message = f"{self._host} isn't a SQLite server of Graft 0.6.0 or later (HTTP {reply.status})"
+            message = (
+                f"{self._host} isn't a SQLite server of Graft 0.6.0 or later (HTTP {reply.status}); "
+                "check the address, or upgrade the cluster (graft help upgrade)"
+            )
             # nginx replaces status 504 with 404 if its error page is missing.
             raise NodeError(message, may_have_run=True, is_temporary=self._has_connected)
         if reply.status == 400 and not (response.code or self._has_connected or self._target.tls):

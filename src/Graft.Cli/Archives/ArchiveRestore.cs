@@ -219,7 +219,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
             throw new FailureException(
                 new Failure(FailureCode.Refused, "the archive contains an application's files or several databases")
                 {
-                    Facts = ["only a cluster of graft run, version 0.3.0 or later, can restore those"],
+                    Facts = ["only a cluster of graft run can restore those"],
                     Hints = [$"graft restore {ShellWord.Of(archive.Url)} --database NAME --to FILE"],
                 }
             );

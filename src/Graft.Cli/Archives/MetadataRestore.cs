@@ -7,8 +7,8 @@ namespace Graft.Cli;
 
 /// <summary>Plans and performs the restore of accounts, settings and webhooks (docs/reference/restores.md).</summary>
 /// <remarks>
-/// This sends the same commands as an administrator would, so the nodes authorize and audit each one, and may run an
-/// older release. Every step can be repeated.
+/// This sends the same commands as an administrator would, so the nodes authorize and audit each one. Every step can be
+/// repeated.
 /// </remarks>
 internal sealed class MetadataRestore
 {
@@ -315,7 +315,7 @@ internal sealed class MetadataRestore
             if (target.Leader.ReplicatesEffects != true || (webhook.IncludesRows && !isUpgraded))
             {
                 string requirement = webhook.IncludesRows
-                    ? "effects replication, and Graft 0.4.0 or later on all members"
+                    ? "effects replication, and an upgrade that is final"
                     : "effects replication";
                 Report.Warn(Webhooks, $"{webhook.Name} (requires {requirement})");
                 continue;

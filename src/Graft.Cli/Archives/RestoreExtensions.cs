@@ -77,7 +77,7 @@ internal sealed class RestoreExtensions(
         {
             throw Refuse(
                 $"the cluster can't enable the extensions {used}",
-                [ExtensionList.Unsupported],
+                ["enabling them requires effects replication, and an upgrade that is final"],
                 "restore into a cluster that uses effects replication"
             );
         }

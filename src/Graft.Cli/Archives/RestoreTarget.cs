@@ -78,7 +78,7 @@ internal sealed record RestoreTarget(
             // The client is one of the cluster's users, but not an administrator.
         }
 
-        // Version 0.3.0 doesn't report whether it has a secret.
+        // The report on a named database doesn't show whether the node has a secret.
         bool hasSecret = AccessRules.Authentication.Text(leader) is { } mode
             ? mode != AccessRules.NoSecret
             : run.Credential is not null;

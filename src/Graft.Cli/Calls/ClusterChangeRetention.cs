@@ -25,7 +25,7 @@ internal static class ClusterChangeRetention
             ),
             { ReplicatesEffects: true } => leader.Value,
             { ReplicatesEffects: false } => throw Refuse(ChangeErrors.NeedsEffects),
-            _ => throw Refuse("row changes require a SQLite cluster whose members all run Graft 0.3.0 or later"),
+            _ => throw Refuse("row changes require a SQLite cluster"),
         };
     }
 

@@ -24,24 +24,6 @@ internal static class ClusterExtensions
         }
     }
 
-    /// <summary>Asks a node whether an enabled extension replaces a collation; null if that is unknown.</summary>
-    internal static async Task<bool?> ReplacesCollationAsync(
-        Invocation run,
-        NodeAddress node,
-        CancellationToken cancellation
-    )
-    {
-        try
-        {
-            NodeReport report = await NodeReport.QueryAsync(run, node, run.Timeout, isMeasured: false, cancellation);
-            return (Read(report.Vitals) ?? ExtensionList.None).ReplacesCollation;
-        }
-        catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
-        {
-            return null;
-        }
-    }
-
     /// <summary>Returns the setting in a node's report, with its shared names; null if the report has none.</summary>
     internal static ExtensionList? Read(NodeVitals? vitals) =>
         ExtensionFacts.Enabled.Text(vitals) is { } text

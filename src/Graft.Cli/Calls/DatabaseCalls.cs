@@ -191,7 +191,7 @@ internal static class DatabaseCalls
                 throw new FailureException(
                     failed.Failure with
                     {
-                        Facts = ["named databases require version 0.5.0 or later on all nodes"],
+                        Facts = ["named databases require a cluster of graft start"],
                     }
                 );
             }

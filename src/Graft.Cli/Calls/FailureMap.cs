@@ -43,6 +43,13 @@ internal static class FailureMap
         {
             case FailureException known:
                 return known.Failure;
+            case GraftException { IsOlderRelease: true } or OlderReleaseException:
+                return new Failure(FailureCode.Incompatible, "the node is too old for this version of graft")
+                {
+                    Facts = [Sentence(thrown.Message)],
+                    Outcome = unchanged,
+                    Hints = ["graft help upgrade"],
+                };
             case MembershipRefusedException { Reason: RejectReason.MembersRefused } refused:
                 return new Failure(FailureCode.Refused, "the membership change was rejected")
                 {

@@ -110,7 +110,7 @@ internal static class HealthQuery
     {
         try
         {
-            OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation, isLastAttempt: !isCheck);
+            OtherGroups? groups = await OtherGroups.TryQueryAsync(run, view, cancellation);
 
             // A check must not pass without the list of groups. With a missing report, it fails anyway.
             if (groups is null && isCheck && vitals.Unreported.Count == 0)

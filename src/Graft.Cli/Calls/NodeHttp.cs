@@ -73,7 +73,7 @@ internal sealed class NodeHttp : IDisposable
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="takesRefusal">
     /// Whether to return, rather than throw for, a 400 response whose JSON body explains why the cluster rejected the
-    /// content. Nodes of the first release send that body with status 200.
+    /// content.
     /// </param>
     /// <param name="needsLogin">False for resources that require no authentication.</param>
     /// <param name="takesConflict">Whether to return, rather than throw for, a 409 response.</param>
@@ -226,6 +226,7 @@ internal sealed class NodeHttp : IDisposable
                 : isUnknown ? Outcome.Unknown
                 : Outcome.NotApplied,
             IsRetryable = code == FailureCode.NoQuorum,
+            IsMissingRoute = code == FailureCode.Incompatible,
         };
     }
 

@@ -8,8 +8,7 @@ internal static class UploadProgress
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// Polls the node for progress until the upload request completes. Missing progress is not an error, because older
-    /// nodes don't report any.
+    /// Polls the node for progress until the upload request completes. Missing progress is not an error.
     /// </summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="queryProgress">

@@ -106,8 +106,9 @@ internal static class HealthReports
             where !missing.Contains(member) || !(silent.Contains(member) || IsAccessible(member))
             select member,
         ];
-        List<CallConnection> relays = OtherGroups.FindConnections(run, view);
-        List<MemberView> failed = await RelayedReports.CollectAsync(relays, distant, rows, timeout, cancellation);
+        List<MemberView> failed = OtherGroups.FindConnections(run, view) is [var relay, ..]
+            ? await RelayedReports.CollectAsync(relay, distant, rows, timeout, cancellation)
+            : [];
         missing = [.. missing.Union(failed).Where(member => !rows.Exists(row => row.Node == member.Node))];
         var health = new MemberHealth(rows);
         return health with
@@ -147,14 +148,7 @@ internal static class HealthReports
         foreach (MemberView member in members)
         {
             queries.Add(
-                NodeReport.QueryAsync(
-                    run,
-                    NodeAddress.Parse(member.Address),
-                    timeout,
-                    isMeasured: false,
-                    cancellation,
-                    hasState: !member.Member.IsWitness
-                )
+                NodeReport.QueryAsync(run, NodeAddress.Parse(member.Address), timeout, isMeasured: false, cancellation)
             );
         }
 

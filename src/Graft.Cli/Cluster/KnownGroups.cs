@@ -12,9 +12,6 @@ internal sealed record KnownGroups
     /// <summary>Whether the nodes are servers that have no groups but those that they manage themselves.</summary>
     internal bool IsManaged { get; private init; }
 
-    /// <summary>Whether full members were queried, and all of them are too old to list groups.</summary>
-    internal bool AreAllOlder { get; private init; }
-
     /// <summary>The first refusal by a full member, if none listed the groups.</summary>
     internal Failure? Refusal { get; private init; }
 
@@ -32,11 +29,17 @@ internal sealed record KnownGroups
         CancellationToken cancellation
     )
     {
-        int older = 0;
         Failure? refusal = null;
         foreach (CallConnection node in nodes)
         {
-            CallReply? reply = await TryCallAsync(run, node, CallMethod.ListKnownGroups, cancellation);
+            CallReply? reply = await OtherGroups.TryCallAsync(
+                node,
+                CallMethod.ListKnownGroups,
+                GraftNode.DefaultGroup,
+                [],
+                run.OutageTimeout,
+                cancellation
+            );
             if (reply is { Status: ReplyStatus.Done } done && GroupList.TryRead(done.Body.Span) is { } listed)
             {
                 List<GroupId> groups = [.. listed];
@@ -52,24 +55,17 @@ internal sealed record KnownGroups
             }
             else if (full.Contains(node) && RefusalOf(reply) is { } failure)
             {
-                if (await IsOlderAsync(run, node, failure, cancellation))
+                refusal ??= new Failure(
+                    failure.Reason == RejectReason.Unauthorized ? FailureCode.Auth : FailureCode.Error,
+                    $"{node.Address} refused to list the cluster's Raft groups"
+                )
                 {
-                    older++;
-                }
-                else
-                {
-                    refusal ??= new Failure(
-                        failure.Reason == RejectReason.Unauthorized ? FailureCode.Auth : FailureCode.Error,
-                        $"{node.Address} refused to list the cluster's Raft groups"
-                    )
-                    {
-                        Facts = [failure.Text.TrimEnd('.')],
-                    };
-                }
+                    Facts = [failure.Text.TrimEnd('.')],
+                };
             }
         }
 
-        return new KnownGroups { AreAllOlder = older > 0 && older == full.Count, Refusal = refusal };
+        return new KnownGroups { Refusal = refusal };
     }
 
     // A witness knows only the groups that it hosts, and a former member's list is out of date. A lagging member
@@ -83,25 +79,4 @@ internal sealed record KnownGroups
         && failure.Reason is not (RejectReason.Overloaded or RejectReason.Stopping or RejectReason.TimedOut)
             ? failure
             : null;
-
-    // An older node consults its guard first, and guards permit unknown methods only to administrators. A newer node
-    // authorizes the method as ListMembers, so only an older node refuses the one and serves the other.
-    private static async Task<bool> IsOlderAsync(
-        Invocation run,
-        CallConnection node,
-        FailureReply failure,
-        CancellationToken cancellation
-    ) =>
-        NodeErrorText.IsUnknownMethod(failure)
-        || (
-            failure.Reason == RejectReason.Unauthorized
-            && await TryCallAsync(run, node, CallMethod.ListMembers, cancellation) is { Status: ReplyStatus.Done }
-        );
-
-    private static Task<CallReply?> TryCallAsync(
-        Invocation run,
-        CallConnection node,
-        ushort method,
-        CancellationToken cancellation
-    ) => OtherGroups.TryCallAsync(node, method, GraftNode.DefaultGroup, [], run.OutageTimeout, cancellation);
 }

@@ -1,4 +1,3 @@
-using Graft.Consensus;
 using Graft.Network;
 
 namespace Graft.Cli;
@@ -17,15 +16,13 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
     /// <param name="timeout">The timeout for each step.</param>
     /// <param name="isMeasured">Whether to make a warm-up call first, so that the timing excludes cold code.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
-    /// <param name="hasState">Whether the node is a member with a state machine.</param>
     /// <exception cref="FailureException">The node does not respond, or rejects the credentials.</exception>
     internal static async Task<NodeReport> QueryAsync(
         Invocation run,
         NodeAddress node,
         TimeSpan timeout,
         bool isMeasured,
-        CancellationToken cancellation,
-        bool hasState = false
+        CancellationToken cancellation
     )
     {
         try
@@ -50,18 +47,12 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
                 timeout,
                 cancellation
             );
-            NodeReport report = Read(
-                node,
-                reply,
-                run.Terminal.Time.GetElapsedTime(began),
-                run.Terminal.Time.GetUtcNow()
-            );
-            return hasState && report.Vitals.Version.Length == 0
-                ? report with
-                {
-                    Vitals = await ProbeStateAsync(connection, report.Vitals, timeout, cancellation),
-                }
-                : report;
+            return Read(node, reply, run.Terminal.Time.GetElapsedTime(began), run.Terminal.Time.GetUtcNow());
+        }
+        catch (OlderReleaseException old)
+        {
+            // The health rules tell the operator about such a member.
+            return new NodeReport(old.Report, TimeSpan.Zero, TimeSpan.Zero);
         }
         catch (HelloRefusedException refused)
         {
@@ -85,35 +76,6 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
         {
             throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted"));
         }
-    }
-
-    // Older embedded nodes don't report their health. Probe with a read that any state satisfies: only a halted node
-    // rejects such a read, and the rejection includes the reason.
-    private static async Task<NodeVitals> ProbeStateAsync(
-        CallConnection connection,
-        NodeVitals vitals,
-        TimeSpan timeout,
-        CancellationToken cancellation
-    )
-    {
-        byte[] request = new ReadCall(ReadConsistency.AtLeast(LogIndex.Zero), null).Encode();
-        CallReply reply = await connection.CallAsync(
-            CallMethod.Read,
-            connection.Server.Group ?? GraftNode.DefaultGroup,
-            request,
-            timeout,
-            cancellation
-        );
-        return
-            reply.Status == ReplyStatus.NotRead
-            && FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
-            && failure.Reason == RejectReason.ApplyHalted
-            ? vitals with
-            {
-                Trouble = failure.Text,
-                IsHalted = true,
-            }
-            : vitals;
     }
 
     private static NodeReport Read(NodeAddress node, CallReply reply, TimeSpan roundTrip, DateTimeOffset now)

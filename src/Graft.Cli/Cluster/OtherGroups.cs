@@ -22,7 +22,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
 
     /// <summary>
     /// Whether a node listed the application's groups, even if there were none. False for servers without named
-    /// databases, and for older nodes.
+    /// databases.
     /// </summary>
     internal bool IsListed { get; init; }
 
@@ -47,13 +47,12 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     /// <exception cref="FailureException">No member lists the groups, so there may be any number of them.</exception>
     internal static async Task<OtherGroups> QueryAsync(Invocation run, MembersView view, CancellationToken cancellation)
     {
-        foreach (bool isLastAttempt in new[] { false, true })
+        foreach (TimeSpan timeout in new[] { ConnectTimeout, run.Timeout })
         {
-            TimeSpan timeout = isLastAttempt ? run.Timeout : ConnectTimeout;
             await Task.WhenAll(
                 AddressesOf(run, view).Select(node => TryConnectAsync(run, node, timeout, cancellation))
             );
-            if (await TryQueryAsync(run, view, cancellation, isLastAttempt) is { } groups)
+            if (await TryQueryAsync(run, view, cancellation) is { } groups)
             {
                 return groups;
             }
@@ -72,23 +71,18 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
     /// <param name="run">The current invocation.</param>
     /// <param name="view">The default group's members.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
-    /// <param name="isLastAttempt">Whether to ignore the members that this machine has failed to connect to.</param>
     /// <returns>Null if the groups are unknown.</returns>
     /// <exception cref="FailureException">A member refuses to list the groups, and no other lists them.</exception>
     internal static async Task<OtherGroups?> TryQueryAsync(
         Invocation run,
         MembersView view,
-        CancellationToken cancellation,
-        bool isLastAttempt = false
+        CancellationToken cancellation
     )
     {
         List<CallConnection> nodes = FindConnections(run, view);
         List<CallConnection> full = nodes.FindAll(node => view.Find(node.Server.Node) is { Member.IsWitness: false });
         nodes = [.. full, .. nodes.Except(full)];
-
-        // If only a witness is reachable, its version is the only evidence of the cluster's version.
-        List<CallConnection> deciding = isLastAttempt && full.Count == 0 ? nodes : full;
-        KnownGroups listing = await KnownGroups.QueryAsync(run, view, nodes, deciding, cancellation);
+        KnownGroups listing = await KnownGroups.QueryAsync(run, view, nodes, full, cancellation);
         if (listing.IsManaged)
         {
             return None;
@@ -96,20 +90,7 @@ internal sealed record OtherGroups(IReadOnlyList<OtherGroups.Row> Led, IReadOnly
 
         if (listing.Groups is not { } groups)
         {
-            if (listing.Refusal is { } refusal)
-            {
-                throw new FailureException(refusal);
-            }
-
-            // During an upgrade, any member that hasn't responded may be able to list the groups.
-            bool isAnyMissing =
-                !isLastAttempt
-                && view.Members.Any(member =>
-                    !member.Member.IsWitness
-                    && view.IsUp(member)
-                    && !full.Exists(node => node.Server.Node == member.Node)
-                );
-            return listing.AreAllOlder && !isAnyMissing ? None : null;
+            return listing.Refusal is { } refusal ? throw new FailureException(refusal) : null;
         }
 
         OtherGroups first = await ListMembersAsync(run, nodes, groups, cancellation);

@@ -7,9 +7,9 @@ namespace Graft.Cli;
 internal static class RelayedReports
 {
     /// <summary>Adds the members' reports to <paramref name="rows"/>.</summary>
-    /// <returns>The members that didn't respond to a node whose release can relay reports.</returns>
+    /// <returns>The members whose reports the node didn't provide.</returns>
     internal static async Task<List<MemberView>> CollectAsync(
-        List<CallConnection> nodes,
+        CallConnection node,
         List<MemberView> members,
         List<MemberHealth.Row> rows,
         TimeSpan timeout,
@@ -21,36 +21,24 @@ internal static class RelayedReports
         {
             byte[] body = new byte[sizeof(ulong)];
             BinaryPrimitives.WriteUInt64LittleEndian(body, member.Node.Value);
-            foreach (CallConnection node in nodes)
+            CallReply? reply = await OtherGroups.TryCallAsync(
+                node,
+                CallMethod.MemberVitals,
+                GraftNode.DefaultGroup,
+                body,
+                timeout,
+                cancellation
+            );
+            if (reply is { Status: ReplyStatus.Done } done && NodeVitals.TryRead(done.Body.Span) is { } vitals)
             {
-                CallReply? reply = await OtherGroups.TryCallAsync(
-                    node,
-                    CallMethod.MemberVitals,
-                    GraftNode.DefaultGroup,
-                    body,
-                    timeout,
-                    cancellation
-                );
-                if (reply is { Status: ReplyStatus.Done } done && NodeVitals.TryRead(done.Body.Span) is { } vitals)
-                {
-                    rows.Add(new MemberHealth.Row(member.Node, vitals));
-                    break;
-                }
-
-                if (!IsUnsupported(reply))
-                {
-                    failed.Add(member);
-                    break;
-                }
+                rows.Add(new MemberHealth.Row(member.Node, vitals));
+            }
+            else
+            {
+                failed.Add(member);
             }
         }
 
         return failed;
     }
-
-    // An older node permits a method that it doesn't know only to administrators.
-    private static bool IsUnsupported(CallReply? reply) =>
-        reply is { Status: ReplyStatus.Rejected } rejected
-        && FailureReply.TryRead(rejected.Body.Span, out FailureReply failure)
-        && (NodeErrorText.IsUnknownMethod(failure) || failure.Reason == RejectReason.Unauthorized);
 }

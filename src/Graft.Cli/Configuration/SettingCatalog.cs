@@ -156,19 +156,6 @@ internal static class SettingCatalog
         Default = "false",
     };
 
-    internal static readonly Setting PlainLogin = new(
-        "plain-login",
-        "GRAFT_PLAIN_LOGIN",
-        "--plain-login",
-        "Allow sending the password or token without TLS to a node that lacks challenge-response authentication "
-            + "(version 0.1.0)"
-    )
-    {
-        IsOfCluster = true,
-        IsSwitch = true,
-        Default = "false",
-    };
-
     internal static readonly Setting Authority = new(
         "ca",
         "GRAFT_CA",
@@ -558,7 +545,6 @@ internal static class SettingCatalog
         Authority,
         Certificate,
         Key,
-        PlainLogin,
         Listen,
         Advertise,
         Data,

@@ -24,7 +24,10 @@ internal static class ClusterChecks
         {
             (_, view, seen, vitals) = await HealthQuery.ExamineAsync(run, connection, cancellation);
         }
-        catch (FailureException failed) when (failed.Failure.Code == FailureCode.Unreachable && IsListening(connection))
+        catch (FailureException failed)
+            when (failed.Failure.Code == FailureCode.Incompatible
+                || (failed.Failure.Code == FailureCode.Unreachable && IsListening(connection))
+            )
         {
             Failure failure = failed.Failure;
             checks.Add(CheckLevel.Fail, failure.Message, string.Join("; ", failure.Facts));

@@ -15,6 +15,9 @@ internal sealed record Failure(FailureCode Code, string Message)
     /// <summary>Whether retrying the command is safe and may succeed.</summary>
     internal bool IsRetryable { get; init; }
 
+    /// <summary>Whether the node doesn't serve an HTTP request, possibly because of its old release.</summary>
+    internal bool IsMissingRoute { get; init; }
+
     /// <summary>Suggested next steps, usually commands.</summary>
     internal ImmutableArray<string> Hints { get; init; } = [];
 

@@ -21,11 +21,6 @@ internal static class NodeErrorText
             || rejected.Message.Contains(StableText.UnknownMethod, StringComparison.Ordinal)
         );
 
-    /// <summary>Whether the node doesn't implement the called method.</summary>
-    internal static bool IsUnknownMethod(FailureReply failure) =>
-        failure.Reason == RejectReason.Malformed
-        && failure.Text.Contains(StableText.UnknownMethod, StringComparison.Ordinal);
-
     /// <summary>Whether a new cluster is waiting for more voters. An outage has the same reason.</summary>
     internal static bool IsForming(RejectedException rejected) =>
         rejected.Reason == RejectReason.NoQuorum

@@ -22,8 +22,8 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// Whether the node reported an index for the copy. Older nodes don't, and neither do nodes of <c>graft run</c>,
-    /// where the application's writes are in another log.
+    /// Whether the node reported an index for the copy. Nodes of <c>graft run</c> don't, because the application's
+    /// writes are in another log.
     /// </summary>
     internal bool IsIndexConfirmed { get; private init; }
 
@@ -91,7 +91,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
                 ? values.First()
                 : null;
             LocalDatabase database = application is null
-                ? await CheckAsync(run, http.Node, partial, headers, extensions, cancellation)
+                ? Check(run, partial, headers, extensions)
                 : LocalDatabase.CheckExternal(partial, run.SqliteLibrary, name ?? path, onCorrupt);
             if (database.WhyUnverified.Count > 0 && File.Exists(path))
             {
@@ -213,43 +213,14 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         return read.Applied.Value;
     }
 
-    private static async Task<LocalDatabase> CheckAsync(
-        Invocation run,
-        NodeAddress node,
-        string path,
-        HttpHeaders headers,
-        ExtensionSet? extensions,
-        CancellationToken cancellation
-    )
+    private static LocalDatabase Check(Invocation run, string path, HttpHeaders headers, ExtensionSet? extensions)
     {
-        if (extensions is not null)
-        {
-            return Check(extensions.LacksCollation);
-        }
-
-        if (headers.TryGetValues("X-Graft-Replaced-Collation", out IEnumerable<string>? values))
-        {
-            return Check(values.Contains("true", StringComparer.Ordinal) ? true : null);
-        }
-
-        try
-        {
-            return Check(lacksCollation: false);
-        }
-        catch (FailureException)
-        {
-            // Release 0.5.0 never sends the header, but its health report lists the enabled extensions.
-            bool? replaces = await ClusterExtensions.ReplacesCollationAsync(run, node, cancellation);
-            if (replaces == false)
-            {
-                throw;
-            }
-
-            return Check(replaces);
-        }
-
-        LocalDatabase Check(bool? lacksCollation) =>
-            LocalDatabase.Check(path, run.SqliteLibrary, false, extensions, lacksCollation);
+        bool? lacksCollation =
+            extensions is not null ? extensions.LacksCollation
+            : !headers.TryGetValues("X-Graft-Replaced-Collation", out IEnumerable<string>? values) ? false
+            : values.Contains("true", StringComparer.Ordinal) ? true
+            : null;
+        return LocalDatabase.Check(path, run.SqliteLibrary, false, extensions, lacksCollation);
     }
 
     private static string AddressOf(bool isStale, bool allowsRestoring, string? name, BackupConfirmation confirmation)

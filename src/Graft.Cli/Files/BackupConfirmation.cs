@@ -18,10 +18,6 @@ internal sealed class BackupConfirmation
         {
             (await http.SendAsync(HttpMethod.Post, $"api/v1/backups?{Parameter}", null, timeout.Token)).Dispose();
         }
-        catch (FailureException failed) when (failed.Failure.Code == FailureCode.Incompatible)
-        {
-            // Before 0.4.0, a node counts the download itself.
-        }
         catch (Exception failed) when (failed is FailureException or OperationCanceledException)
         {
             Warn(run);

@@ -140,7 +140,7 @@ internal static class BackupProbe
         CallConnectionOptions options,
         CancellationToken cancellation
     ) =>
-        CallConnection.OpenAsync(
+        ReleaseCheck.OpenAsync(
             run.Selection.Apply(options) with
             {
                 Credential = run.Credential,

@@ -11,7 +11,7 @@ internal sealed record LocalDatabase(string Path, long Bytes, IReadOnlyList<Data
 {
     private const string UnknownCollationAdvice =
         "to find out, run PRAGMA integrity_check with the database's extensions loaded; nodes report replaced "
-        + "collations once all of them are upgraded from release 0.5.0";
+        + "collations once the cluster's upgrade is final";
 
     /// <summary>Descriptions of foreign key violations. Only checked if the database is to be loaded.</summary>
     internal IReadOnlyList<string> BrokenKeys { get; init; } = [];

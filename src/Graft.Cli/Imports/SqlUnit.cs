@@ -83,7 +83,7 @@ internal sealed record SqlUnit(IReadOnlyList<ImportStep>? Steps)
             {
                 await copy.WriteAsync(Encoding.UTF8.GetBytes(SkipsForeignKeys ? KeysOff : ""), cancellation);
 
-                // A node of release 0.3.0 runs the script as it is.
+                // This also converts the text to UTF-8.
                 DumpCounters.Copy(text, copy, cancellation);
             }
 

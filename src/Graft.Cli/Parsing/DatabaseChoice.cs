@@ -121,7 +121,7 @@ internal sealed record DatabaseChoice(string? Text, GroupId? Id = null)
             Group = Id,
         };
 
-    /// <summary>Adds the selection to a URL. Version 0.4.0 rejects a name there, but ignores a header.</summary>
+    /// <summary>Adds the selection to a URL.</summary>
     internal string Apply(string path)
     {
         char separator = path.Contains('?', StringComparison.Ordinal) ? '&' : '?';

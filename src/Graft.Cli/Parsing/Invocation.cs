@@ -63,7 +63,6 @@ internal sealed class Invocation
         EndsAfter = timeout is null ? System.Threading.Timeout.InfiniteTimeSpan : Timeout;
         SecretFile = globals.Login.SecretFile(typed, terminal);
         Tls = globals.Login.Tls(typed, terminal);
-        SendsPlainLogin = globals.Login.SendsPlain(typed, terminal);
         _login = new Lazy<(Credential?, AuthenticationHeaderValue?)>(() => globals.Login.Read(typed, terminal));
         OutageTimeout = Timeout == DefaultTimeout && timeout is null ? DefaultOutageTimeout : Timeout;
     }
@@ -164,9 +163,6 @@ internal sealed class Invocation
 
     /// <summary>The credentials, or null if none were specified. The first access may prompt for a password.</summary>
     internal Credential? Credential => _login.Value.Credential;
-
-    /// <summary>Whether credentials may be sent over an unencrypted connection.</summary>
-    internal bool SendsPlainLogin { get; }
 
     /// <summary>The HTTP form of <see cref="Credential"/>. Null for the cluster secret, which is never sent.</summary>
     internal AuthenticationHeaderValue? Authorization => _login.Value.Header;

@@ -18,7 +18,6 @@ internal sealed class LoginOptions
     private const string CertificateVariable = "GRAFT_CERT";
     private const string KeyVariable = "GRAFT_KEY";
     private const string TlsVariable = "GRAFT_TLS";
-    private const string PlainVariable = "GRAFT_PLAIN_LOGIN";
 
     private readonly Option<string?> _user = Text(
         "--user",
@@ -66,18 +65,8 @@ internal sealed class LoginOptions
         "--tls-key"
     );
 
-    private readonly Option<bool> _plain = new("--plain-login")
-    {
-        Description = SettingCatalog.PlainLogin.Description,
-        Recursive = true,
-    };
-
     internal IEnumerable<Option> All =>
-        [_user, _passwordFile, _tokenFile, _token, _secretFile, _tls, _authority, _certificate, _key, _plain];
-
-    /// <summary>Whether credentials may be sent over an unencrypted connection.</summary>
-    internal bool SendsPlain(ParseResult typed, Terminal terminal) =>
-        typed.GetValue(_plain) || terminal.Variable(PlainVariable) is "1" or "true";
+        [_user, _passwordFile, _tokenFile, _token, _secretFile, _tls, _authority, _certificate, _key];
 
     /// <summary>Returns the path of the cluster secret file, if specified.</summary>
     internal string? SecretFile(ParseResult typed, Terminal terminal) =>

@@ -48,7 +48,7 @@ internal sealed class MemberConnections
     /// <param name="node">The member's address.</param>
     /// <param name="timeout">The timeout for connecting, and for the handshake.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
-    /// <exception cref="IOException">The member is unreachable, or rejects the credentials.</exception>
+    /// <exception cref="IOException">The member is unreachable or too old, or rejects the credentials.</exception>
     internal async Task<CallConnection> OpenAsync(
         Invocation run,
         NodeAddress node,
@@ -61,7 +61,7 @@ internal sealed class MemberConnections
             return open;
         }
 
-        CallConnection connection = await CallConnection.OpenAsync(
+        CallConnection connection = await ReleaseCheck.OpenAsync(
             run.Selection.Apply(
                 new CallConnectionOptions
                 {

@@ -102,7 +102,7 @@ internal sealed record ProgramTarget(
     /// <summary>Creates the failure for a flag that needs a <c>graft run</c> cluster.</summary>
     internal static FailureException NoApplication(string flag) =>
         new(
-            new Failure(FailureCode.Refused, $"{flag} requires a cluster of graft run, version 0.3.0 or later")
+            new Failure(FailureCode.Refused, $"{flag} requires a cluster of graft run")
             {
                 Facts = ["a cluster of graft start replicates no files"],
             }

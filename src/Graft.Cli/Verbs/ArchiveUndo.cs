@@ -453,7 +453,7 @@ internal static partial class ArchiveUndo
         IReadOnlyList<string> missing = needed.Missing;
         try
         {
-            // Release 0.5.0 doesn't report the collations. Refusing all its extensions would also refuse sqlite-vec.
+            // SQL rules 6 don't store the collations. Refusing all extensions would also refuse sqlite-vec.
             string[] copies = [request.Before, request.After, request.Current];
             if (needed.LacksCollation is null && !Array.TrueForAll(copies, HasOwnOrder))
             {

@@ -225,7 +225,7 @@ internal static class ArchiveVerify
                         $"the archive contains {restored.Place}",
                         isOld
                             ? "the archive has no heartbeat within --max-age either, so archiving has probably "
-                                + "stopped; nodes since 0.3.0 upload one every 5 minutes"
+                                + "stopped; the leader uploads one every 5 minutes"
                             : "the clock of this machine or of a node is wrong, so the age is unknown",
                     ],
                     Hints = ["graft doctor"],

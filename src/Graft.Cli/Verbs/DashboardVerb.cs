@@ -62,8 +62,8 @@ internal static class DashboardVerb
                 if (!isServed)
                 {
                     run.Inform(
-                        $"{http.Node} does not serve the console: the node was started with --ui off, or runs an "
-                            + "older version. To monitor the cluster in a terminal, run: "
+                        $"{http.Node} does not serve the console: the node was started with --ui off. "
+                            + "To monitor the cluster in a terminal, run: "
                             + $"{run.Terminal.Name} status --watch"
                     );
                 }
@@ -92,7 +92,7 @@ internal static class DashboardVerb
         }
         catch (FailureException exception) when (exception.Failure.Code is FailureCode.Incompatible or FailureCode.Auth)
         {
-            // An older node requires authentication before reporting that the page doesn't exist.
+            // A node requires authentication before it reports that the page doesn't exist.
             return false;
         }
     }

@@ -102,8 +102,8 @@ internal static class MemberAdd
             _ => asked,
         };
 
-    // Identify the node first, because a mistyped address may belong to another cluster. Embedded nodes and older
-    // releases don't report whether they were a witness.
+    // Identify the node first, because a mistyped address may belong to another cluster. Embedded nodes don't report
+    // whether they were a witness.
     private static async Task<(NodeId Node, bool? WasWitness)> IdentifyAsync(
         Invocation run,
         Connection connection,

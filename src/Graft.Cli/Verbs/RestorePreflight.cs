@@ -59,10 +59,7 @@ internal sealed class RestorePreflight
         long bytes = items.Sum(static each => each.Bytes);
         RestoreSpace space = await RestoreSpace.CheckAsync(run, connection, bytes, null, cancellation);
         ExtensionSet local = ExtensionFlag.Load(run);
-        var extensions = new RestoreExtensions(
-            capacity.Extensions ?? [.. local.Loaded.Select(static each => (each.Label, each.Names.ToArray()))],
-            space.Reports
-        );
+        var extensions = new RestoreExtensions(capacity.Extensions, space.Reports);
         RestoreTarget main = await RestoreTarget.QueryAsync(run, connection, false, false, cancellation);
         var preflight = new RestorePreflight(run, capacity, extensions, local, main);
         List<RestoreItem> ready = [];
@@ -160,11 +157,10 @@ internal sealed class RestorePreflight
         SchemaNeed[] unmet = _extensions.Check(_run, source.Needs, plan, target);
         if (source.FindFailure(unmet) is { } failure)
         {
-            string hint =
-                "start every node with the extension that provides the missing names (--extension NAME@VERSION=FILE)"
-                + (_capacity.Extensions is null ? ", and pass that flag to this command too" : "");
+            const string Load =
+                "start every node with the extension that provides the missing names (--extension NAME@VERSION=FILE)";
             const string Declare = "if a function is unmarked, it must be declared; see graft help extensions";
-            throw new FailureException(failure with { Hints = [hint, Declare] });
+            throw new FailureException(failure with { Hints = [Load, Declare] });
         }
 
         // Without the extensions, the local check stops before it can find a real defect.

@@ -43,7 +43,7 @@ internal static class SettingChange
         return 0;
     }
 
-    // An older node, or a state machine other than SQLite, must never receive the command.
+    // A state machine other than SQLite must never receive the command.
     private static async Task<string> QueryAsync(
         Invocation run,
         Connection connection,

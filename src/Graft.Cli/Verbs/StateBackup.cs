@@ -192,7 +192,7 @@ internal static class StateBackup
     private static Failure Combine(List<Failure> failures, bool allowsPartial)
     {
         string hint = allowsPartial
-            ? "--partial can't omit the default group, and requires a node of release 0.5.0 or later"
+            ? "--partial can't omit the default group"
             : "if only some groups fail, add --partial to back up the others";
         Failure first = failures.Find(static each => each.Code != FailureCode.Unreachable) ?? failures[0];
         return first with
@@ -218,25 +218,18 @@ internal static class StateBackup
 
         // The default timeout is too short for the snapshot of a large, healthy group.
         bool limitSnapshots = allows.Partial && run.EndsAfter != Timeout.InfiniteTimeSpan;
-
-        // Older releases reject the flags that they don't know.
-        var starts = new Queue<byte[]>([
-            BackupService.EncodeStart(allows.Stale, run.Timeout, willConfirm: true, allows.Partial, limitSnapshots),
-            BackupService.EncodeStart(allows.Stale, run.Timeout, willConfirm: true),
-            BackupService.EncodeStart(allows.Stale, run.Timeout),
-        ]);
-        for (byte[] request = starts.Dequeue(); ; )
+        byte[] start = BackupService.EncodeStart(
+            allows.Stale,
+            run.Timeout,
+            willConfirm: true,
+            allows.Partial,
+            limitSnapshots
+        );
+        for (byte[] request = start; ; request = [])
         {
             CallReply reply = await CallAsync(node, () =>
                 connection.CallAsync(CallMethod.Backup, GraftNode.DefaultGroup, request, ChunkTimeout, cancellation)
             );
-            if (request.Length > 0 && starts.Count > 0 && IsUnsupported(reply))
-            {
-                request = starts.Dequeue();
-                continue;
-            }
-
-            request = [];
             if (reply.Status != ReplyStatus.Done)
             {
                 throw new FailureException(FailureOf(node, reply));
@@ -265,7 +258,7 @@ internal static class StateBackup
                 run.Timeout,
                 timeout.Token
             );
-            if (reply.Status != ReplyStatus.Done && !IsUnsupported(reply))
+            if (reply.Status != ReplyStatus.Done)
             {
                 BackupConfirmation.Warn(run);
             }
@@ -275,12 +268,6 @@ internal static class StateBackup
             BackupConfirmation.Warn(run);
         }
     }
-
-    // Before 0.4.0, a node has no confirmations, and counts the download itself.
-    private static bool IsUnsupported(CallReply reply) =>
-        reply.Status != ReplyStatus.Done
-        && FailureReply.TryRead(reply.Body.Span, out FailureReply refusal)
-        && refusal.Reason == RejectReason.Malformed;
 
     // Separates network errors from those of the local file, which are IOExceptions too.
     private static async Task<T> CallAsync<T>(NodeAddress node, Func<ValueTask<T>> call)

@@ -13,7 +13,7 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
                 var invocation = new Invocation(parsed, globals, terminal);
                 try
                 {
-                    return await run(invocation, cancellation);
+                    return await OlderSeeds.ExplainFailureAsync(invocation, run, cancellation);
                 }
                 catch (FailureException failed)
                     when (invocation.SpecifiedDatabase is { } name && GroupNames.IsValid(name))

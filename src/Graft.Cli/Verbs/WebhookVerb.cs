@@ -89,12 +89,7 @@ internal static class WebhookVerb
                     json.WriteNumber("from", after);
                 }
 
-                // Nodes of version 0.3.0 reject this field.
-                if (run.Typed.GetValue(rows))
-                {
-                    json.WriteBoolean("rows", true);
-                }
-
+                json.WriteBoolean("rows", run.Typed.GetValue(rows));
                 json.WriteEndObject();
             });
             return await ReportAsync(

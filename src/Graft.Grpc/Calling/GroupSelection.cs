@@ -29,7 +29,7 @@ internal sealed class GroupSelection(GraftGrpcClientOptions options)
                 : new Metadata.Entry("x-namespace", options.Database!),
         ];
 
-    /// <summary>Takes the ID from a response. An older server ignores the name, and returns no ID.</summary>
+    /// <summary>Takes the ID from a response. A server without named databases returns none.</summary>
     internal void Resolve(Metadata headers)
     {
         if (!ulong.TryParse(headers.GetValue(IdHeader), CultureInfo.InvariantCulture, out ulong id))
@@ -37,7 +37,7 @@ internal sealed class GroupSelection(GraftGrpcClientOptions options)
             throw new RejectedException(
                 RejectReason.NoSuchGroup,
                 $"Database '{options.Database}' was not found, because the server doesn't support named databases. "
-                    + "They require graft start, version 0.5.0 or later."
+                    + "They require graft start."
             );
         }
 

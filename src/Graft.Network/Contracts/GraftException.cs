@@ -23,4 +23,7 @@ public abstract class GraftException : Exception
 
     /// <summary>Whether the call ended early, because every node had a <see cref="TlsMismatch"/>.</summary>
     internal bool IsTlsMismatch { get; init; }
+
+    /// <summary>Whether the call ended early, because only nodes of an unsupported release responded.</summary>
+    internal bool IsOlderRelease { get; init; }
 }

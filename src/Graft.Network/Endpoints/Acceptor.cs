@@ -362,9 +362,9 @@ internal sealed class Acceptor
         {
             Version = hello!.Versions.NewestInCommon(VersionRange.Spoken)!.Value,
             Features =
-                hello.Kind == ConnectionKind.Peer ? hello.Features & WireFeatures.All
-                : _endpoint.IsProvisional() ? WireFeatures.Provisional
-                : 0,
+                hello.Kind == ConnectionKind.Peer
+                    ? hello.Features & WireFeatures.All
+                    : WireFeatures.All | (_endpoint.IsProvisional() ? WireFeatures.Provisional : 0),
             Cluster = _endpoint.Host.Cluster,
             Node = _options.Node,
             Incarnation = _options.Incarnation,

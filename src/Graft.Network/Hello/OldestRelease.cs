@@ -12,7 +12,7 @@ internal static class OldestRelease
         $"upgrade every node to {Name} first, one at a time, or stop all nodes and upgrade them together";
 
     /// <summary>Returns the refusal for a peer of an older release, or null if the peer is recent enough.</summary>
-    /// <param name="peer">The other side of a peer connection. Other kinds of connections announce no features.</param>
+    /// <param name="peer">The other side of a peer connection.</param>
     /// <param name="features">The features in that side's hello or welcome.</param>
     internal static HelloRefusal? Check(NodeId? peer, ulong features) =>
         (features & WireFeatures.Required) == WireFeatures.Required

@@ -8,7 +8,7 @@ internal sealed record Welcome
     /// <summary>The newest protocol version that both sides support.</summary>
     public required ushort Version { get; init; }
 
-    /// <summary>The features that both sides support.</summary>
+    /// <summary>The features that both peers support. On other connections, those of the acceptor.</summary>
     public ulong Features { get; init; }
 
     /// <summary>The acceptor's cluster, or zero if the acceptor has not joined one yet.</summary>

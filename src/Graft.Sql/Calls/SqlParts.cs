@@ -5,9 +5,6 @@ namespace Graft.Sqlite;
 /// <summary>
 /// Sends a request that exceeds the maximum log entry size as several parts, which take effect atomically.
 /// </summary>
-/// <remarks>
-/// A cluster rejects multi-part requests until all members run a release that supports them.
-/// </remarks>
 internal static class SqlParts
 {
     /// <summary>The maximum size of a multi-part request, in bytes.</summary>
@@ -43,19 +40,6 @@ internal static class SqlParts
         try
         {
             WriteResult sent = await write(CommandParts.EncodeBegin(command.Length), false);
-            if (
-                SqlWire
-                    .DecodeAnswer(sent.Answer)
-                    .Refusal?.Message.StartsWith(SqlCommandCodec.UnknownKind, StringComparison.Ordinal) == true
-            )
-            {
-                throw new RejectedException(
-                    RejectReason.TooLarge,
-                    $"The request is too large for one log entry ({command.Length} bytes), and the cluster doesn't "
-                        + "support multi-part requests yet. Upgrade all nodes, or split the request."
-                );
-            }
-
             LogIndex beginIndex = sent.Index;
             for (
                 int at = 0;

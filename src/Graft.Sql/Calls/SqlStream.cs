@@ -42,18 +42,11 @@ public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Appl
         ArgumentNullException.ThrowIfNull(ask);
         ArgumentNullException.ThrowIfNull(query);
         byte[] encoded = SqlQueryCodec.Encode(query.Asker is null ? query : query with { Asker = null });
-        QueryResult read;
-        try
-        {
-            read = await ask(new RemoteCall(RemoteCallKind.Read, 0, 0, 0, encoded).Encode(), consistency, cancellation);
-        }
-        catch (QueryFailedException)
-        {
-            // Nodes of older releases don't support streaming, so fall back to a plain query.
-            read = await ask(encoded, consistency, cancellation);
-            return new SqlStream(new WholeAnswer(SqlAnswerCodec.Decode(read.Answer)), read.Applied);
-        }
-
+        QueryResult read = await ask(
+            new RemoteCall(RemoteCallKind.Read, 0, 0, 0, encoded).Encode(),
+            consistency,
+            cancellation
+        );
         ReadOnlyMemory<byte> first = RemoteCall.ReadAnswer(read.Answer, out SqlFailure? failure, out _);
         if (failure is not null)
         {

@@ -15,6 +15,6 @@ internal enum ChangeQueryKind : byte
     ContinueCopy = 3,
     EndCopy = 4,
 
-    /// <summary>Restarts the idle timeout of a copy. Nodes of version 0.3.0 reject this operation.</summary>
+    /// <summary>Restarts the idle timeout of a copy.</summary>
     KeepCopy = 5,
 }

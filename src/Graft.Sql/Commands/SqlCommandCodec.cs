@@ -6,11 +6,10 @@ namespace Graft.Sqlite;
 internal static class SqlCommandCodec
 {
     /// <summary>
-    /// The start of the error message for an unknown command kind. Clients match this text, because the result code
-    /// doesn't distinguish this error from others. The text is a replicated result of released SQL rule sets and must
-    /// not change.
+    /// The start of the error message for an unknown command kind. The text is a replicated result of released SQL rule
+    /// sets and must not change.
     /// </summary>
-    internal const string UnknownKind = "Expected a command of a kind";
+    private const string UnknownKind = "Expected a command of a kind";
 
     private const long UnitsMax = long.MaxValue / SqlFormat.StepsPerUnit;
 

@@ -8,9 +8,6 @@ namespace Graft.Cli.Tests;
 [Trait("Needs", "spatialite")]
 public sealed class ExtensionCommandTests : IDisposable
 {
-    // Renames the header, which a node of release 0.5.0 doesn't send.
-    private static readonly (string, string) NoHeader = ("X-Graft-Replaced-", "Something");
-
     private readonly ScratchDirectory _scratch = new();
     private SqliteExtension[] _extensions = [];
 
@@ -127,41 +124,18 @@ public sealed class ExtensionCommandTests : IDisposable
         Assert.Contains("1 deleted row will be restored", plan.Out, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_download_without_the_collation_header_is_checked_with_the_commands_extensions()
-    {
-        await using ArchivedServer server = await StartOrderedAsync();
-        await using var proxy = new RewritingProxy(server.Server.Address, NoHeader);
-        string path = _scratch.PathOf("saved.db");
-        await RunAsync(server, 0, "backup", path);
-        string[] restore = ["restore", path, "--yes", "--safety-copy", _scratch.PathOf("safety.db")];
-
-        TestTerminal restored = await new TestTerminal().ExpectAsync(
-            0,
-            [.. restore, "-c", proxy.Address, .. NativeExtensions.FlagsOf(_extensions)]
-        );
-
-        Assert.DoesNotContain("index order", restored.Out + restored.Talk, StringComparison.Ordinal);
-    }
-
     [Theory]
-    [InlineData(false, false)]
-    [InlineData(false, true)]
-    [InlineData(true, false)]
-    [InlineData(true, true)]
-    public async Task A_backup_with_unknown_collations_is_saved_but_neither_verified_nor_corrupt(
-        bool hasHeader,
-        bool isAll
-    )
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_backup_with_unknown_collations_is_saved_but_neither_verified_nor_corrupt(bool isAll)
     {
         await using ArchivedServer server = await StartOrderedAsync(isOld: true);
         await server.RestartWithoutExtensionsAsync();
-        await using var proxy = new RewritingProxy(server.Server.Address, hasHeader ? [] : [NoHeader]);
         string path = _scratch.PathOf("saved");
-        string[] backup = ["backup", path, "-c", proxy.Address, .. isAll ? (string[])["--all"] : []];
+        string[] backup = ["backup", path, .. isAll ? (string[])["--all"] : []];
 
-        TestTerminal saved = await new TestTerminal().ExpectAsync((int)FailureCode.Incomplete, backup);
-        TestTerminal dumped = await new TestTerminal().ExpectAsync(0, "dump", "-c", proxy.Address);
+        TestTerminal saved = await RunAsync(server, FailureCode.Incomplete, backup);
+        TestTerminal dumped = await RunAsync(server, 0, "dump");
 
         Assert.True(Path.Exists(path));
         Assert.Contains("was saved, but can't be verified", saved.Talk, StringComparison.Ordinal);

@@ -31,16 +31,6 @@ const figures = [
   ['disk_free', 'Free disk space', 'bytes'],
 ];
 
-/** The names that older nodes use for the same metrics. @type {Record<string, string>} */
-const olderNames = {
-  writes: 'commits_per_second',
-  commit_median: 'commit_median_seconds',
-  commit_p99: 'commit_p99_seconds',
-  database: 'database_size',
-  log: 'log_size',
-  disk_free: 'disk_free',
-};
-
 /** @type {import('../core/page.js').Create} */
 export default function overview(page) {
   const timeline = page.load(signal => get('/api/v1/timeline', { signal, query: { count: 500 } }));
@@ -187,7 +177,7 @@ function measured([own, label, unit], history) {
   const [name, title] = hasTotal ? [`total_${own}`, `${label} (all databases)`] : [own, label];
   const since = live.measurements.map(each => each.now[name] ?? null);
   const before = history?.series?.[name]?.values ?? [];
-  const value = live.metric?.now?.[name] ?? live.metric?.[olderNames[name]];
+  const value = live.metric?.now?.[name];
   const values = [...before, ...since].slice(-120);
   return h(
     'a.figure',
