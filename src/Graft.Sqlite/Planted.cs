@@ -19,8 +19,6 @@ internal static partial class Planted
     internal const bool DiskErrorTakenForResult = Id == nameof(DiskErrorTakenForResult); // section 8, statements
     internal const bool AnswerUnseen = Id == nameof(AnswerUnseen); // A7
     internal const bool IdsTakenUnseen = Id == nameof(IdsTakenUnseen); // A10
-    internal const bool ForkSeesLaterCommits = Id == nameof(ForkSeesLaterCommits); // forks, statements
-    internal const bool DirtyForkReused = Id == nameof(DirtyForkReused); // statement-replication.md
     internal const bool HolderReadsDirty = Id == nameof(HolderReadsDirty); // write-lock.md, W2
     internal const bool ImageSeesLaterCommits = Id == nameof(ImageSeesLaterCommits); // snapshots, statements
     internal const bool ChangesOutliveRollback = Id == nameof(ChangesOutliveRollback); // row-changes.md, R1

@@ -110,12 +110,6 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
             throw new RejectedException(RejectReason.Malformed, TransactionPrecheck.NotAlone);
         }
 
-        if (Machine.WhyTooCostly(command) is { } reason)
-        {
-            var refusal = new SqlFailure(SqlFailure.OfRequest, ResultCode.TooBig, reason);
-            return new SqlWritten(new SqlAnswer([], 0, refusal), LogIndex.Zero);
-        }
-
         SqlWritten written = ResultOf(await WriteAsync(command, request.Sender, options, cancellation), request.User);
         return atomic is null ? written : written with { Answer = TransactionPrecheck.MarkRollback(written.Answer) };
     }
@@ -226,15 +220,13 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
 
         // The last command writes the database to the log and to a new file. Keeping this node's temporary copy for
         // another attempt must not make the load need more space than the database and its snapshots will.
-        async ValueTask BeforeEndAsync(CancellationToken token)
+        async ValueTask BeforeEndAsync()
         {
             if (sent is UploadFile or ConvertedDatabase && Machine.Space?.IsShortOf(3 * sent.Length) == true)
             {
                 canResend = false;
                 await sent.DisposeAsync();
             }
-
-            await UntilPreparedAsync(token);
         }
     }
 
@@ -445,8 +437,6 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         }
         catch (RejectedException exception) when (exception.Reason == RejectReason.TooLarge && Machine.TakesParts)
         {
-            Machine.ThrowIfTooCostly(command);
-
             // The last part only refers to the earlier ones, which each attempt sends again.
             if (options is { Session: not 0, RequestDigest: 0 })
             {
@@ -467,7 +457,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
         WriteOptions last,
         IProgress<long>? progress,
         CancellationToken cancellation,
-        Func<CancellationToken, ValueTask>? beforeEnd = null
+        Func<ValueTask>? beforeEnd = null
     )
     {
         CallerContext.Leave();
@@ -503,31 +493,8 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
             return sent;
         }
 
-        await (beforeEnd?.Invoke(cancellation) ?? default);
+        await (beforeEnd?.Invoke() ?? default);
         return await SendAsync(end(hash), sender, cancellation, last);
-    }
-
-    // All nodes prepare the upload in the background (PreparedLoad), and the last entry blocks writes on any node that
-    // has not finished. So wait until this node is done, and then 50% longer for slower nodes.
-    private async ValueTask UntilPreparedAsync(CancellationToken cancellation)
-    {
-        try
-        {
-            await Group.WaitAsync(ReadConsistency.Linearizable, default, cancellation);
-        }
-        catch (Exception exception) when (exception is ReadFailedException or RejectedException)
-        {
-            return;
-        }
-
-        int pauses = 0;
-        while (Machine.IsPreparingLoad && !cancellation.IsCancellationRequested)
-        {
-            await Machine.Time.PauseAsync(ProposalPause, cancellation);
-            pauses++;
-        }
-
-        await Machine.Time.PauseAsync(pauses * ProposalPause / 2, cancellation);
     }
 
     private static async ValueTask<WriteOptions> WithDigestAsync(

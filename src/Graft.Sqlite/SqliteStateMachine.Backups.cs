@@ -128,14 +128,7 @@ public sealed partial class SqliteStateMachine
         try
         {
             using var worker = new SqliteWorker("SQLite load", _services.Options.Inline) { Memory = Memory };
-            return await ConvertedDatabase.MakeAsync(
-                source,
-                Replica.Factory,
-                _services.Files,
-                worker,
-                warnings,
-                cancellation
-            );
+            return await ConvertedDatabase.MakeAsync(source, Factory, _services.Files, worker, warnings, cancellation);
         }
         catch (Exception exception)
             when (exception is DiskException { Error: DiskError.NoSpace }

@@ -26,7 +26,6 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
             Conversion.ThrowIfPending(action);
         }
 
-        ThrowIfTooCostly(command);
         Named.Admit(command);
 
         // Commands from other nodes and native clients have passed no check of this node's heap yet. The command, its
@@ -98,20 +97,4 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
         isUnsafe = false;
         return AbortsFailedTransactions ? null : TransactionPrecheck.MakeAtomic(command, out isUnsafe);
     }
-
-    /// <summary>Rejects a command that would stall every node and that the active rule set would accept.</summary>
-    /// <exception cref="RejectedException">The command is too expensive.</exception>
-    internal void ThrowIfTooCostly(ReadOnlyMemory<byte> command)
-    {
-        if (WhyTooCostly(command) is { } reason)
-        {
-            throw new RejectedException(RejectReason.Malformed, reason);
-        }
-    }
-
-    /// <summary>
-    /// Returns the reason for rejecting a command that the active rule set would accept; null if there is none.
-    /// </summary>
-    internal string? WhyTooCostly(ReadOnlyMemory<byte> command) =>
-        (_replica as StatementReplica)?.WhyTooCostly(command);
 }

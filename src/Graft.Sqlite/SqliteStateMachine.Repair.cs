@@ -13,7 +13,7 @@ public sealed partial class SqliteStateMachine : IRepairableStateMachine
     {
         bool isRetry = _services.IsRepairing;
         _services.IsRepairing = true;
-        _replica?.LoseForks();
+        _replica?.Transactions?.Forks.Dispose();
         await _services.Writer.RunAsync(() => OpenEmpty(isRetry));
     }
 

@@ -23,8 +23,8 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     private volatile IReplica? _replica;
 #pragma warning restore CA2213
 
-    // A replica of the other mode that is receiving a state, and takes over when that state is committed.
-    private IReplica? _successor;
+    // A replica of another kind that is receiving a state, and takes over when that state is committed.
+    private IStoredReplica? _successor;
     private bool _isRestored;
 
     // Whether the file from before the switch may be waiting for a snapshot. Not set while it is about to be deleted.
@@ -88,9 +88,6 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// statements are accepted, what they cost, and which limits apply.
     /// </summary>
     public int SqlRulesVersion => EngineConfig.Current.Rules.Number;
-
-    /// <summary>Whether this node is preparing an uploaded database. Thread-safe.</summary>
-    internal bool IsPreparingLoad => _replica is StatementReplica { IsPreparingLoad: true };
 
     /// <summary>
     /// Takes the request that rebuilds the inconsistent indexes found after a query, to be sent through the log; null
@@ -186,7 +183,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
             : !isDiskFull || DiskFullCommandFilter.Allows(command);
 
     /// <summary>The writer connection's VFS, for tests.</summary>
-    internal SqliteVfs WriterFiles => Replica.Factory.Writer;
+    internal SqliteVfs WriterFiles => Factory.Writer;
 
     /// <summary>
     /// Whether the database was discarded after a failed fsync or corruption, including data reported as durable. The
@@ -200,9 +197,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     /// <summary>The size of the database file in bytes. Thread-safe.</summary>
     internal long DatabaseBytes => _replica?.DatabaseBytes ?? 0;
 
-    bool IDiskStateMachine.FollowsClock => _replica?.TransactionSource?.Rules.FollowsClock == true;
+    bool IDiskStateMachine.FollowsClock => _replica is not null && EngineConfig.Current.Rules.FollowsClock;
 
     private IReplica Replica => _replica ?? throw ReplicaServices.NotOpen;
+
+    private ConnectionFactory Factory => _replica?.FactoryIfOpen ?? throw ReplicaServices.NotOpen;
 
     private ClusterEngineConfig EngineConfig => _services.EngineConfig;
 
@@ -248,7 +247,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     {
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(commit);
-        IReplica? successor = _successor is { HasReplacement: true } ? _successor : null;
+        IStoredReplica? successor = _successor is { HasReplacement: true } ? _successor : null;
         bool wasEmpty = successor is not null && !HasAgreed;
         if (successor is not null)
         {
@@ -516,11 +515,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         return _replica.Open();
     }
 
-    private IReplica ReplicaFor(ReplicationMode mode)
+    private IStoredReplica ReplicaFor(ReplicationMode mode)
     {
-        if (Replica.Mode == mode)
+        if (Replica is IStoredReplica stored && stored.Mode == mode)
         {
-            return Replica;
+            return stored;
         }
 
         return _successor ??=
@@ -529,13 +528,13 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
 
     private void RollBack()
     {
-        IReplica? successor = _successor;
+        IStoredReplica? successor = _successor;
         (_successor, _isRestored) = (null, false);
         successor?.Retire();
         Replica.RollBack();
     }
 
-    private void ChangeMode(IReplica successor, StateCommit commit)
+    private void ChangeMode(IStoredReplica successor, StateCommit commit)
     {
         IReplica previous = Replica;
         successor.Install(previous is StatementReplica statements ? statements.WithStoredRows(commit) : commit);

@@ -344,7 +344,6 @@ internal static class Repository
             "Vectors",
             "Functions",
             "Connections",
-            "Forks",
             "PageVfs",
             "Access",
             "Statements",

@@ -57,6 +57,9 @@ internal sealed class PageStore : IDisposable
     /// <summary>The size of the files in the newest version, without the cost of <see cref="Sizes"/>.</summary>
     internal long FileBytes => _parts.Versions.Newest.FileBytes;
 
+    /// <inheritdoc cref="VersionList.RetainedBytes"/>
+    internal long RetainedBytes => _parts.Versions.RetainedBytes;
+
     /// <summary>The amount by which the base files grow when the journal is folded. Thread-safe.</summary>
     internal long PendingBytes =>
         Math.Max(0, Math.Min(_parts.Index.Bytes, _parts.Versions.Newest.FileBytes - _parts.Generations.BaseBytes));

@@ -18,6 +18,19 @@ internal sealed class VersionList(PageVersion first, long retainedBytesMax)
 
     internal long PinsCanceled => Volatile.Read(ref _pinsCanceled);
 
+    /// <summary>The disk space that pins of older versions retain.</summary>
+    internal long RetainedBytes
+    {
+        get
+        {
+            lock (_gate)
+            {
+                Prune();
+                return _pinned.Count > 0 ? _position - _pinned[0].Position : 0;
+            }
+        }
+    }
+
     internal PagePin Pin(PinKind kind)
     {
         while (true)

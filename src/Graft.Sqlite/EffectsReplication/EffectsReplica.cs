@@ -8,7 +8,7 @@ namespace Graft.Sqlite;
 /// The replica under effects replication: the database is a file in a page store, entries patch its pages, and readers
 /// pin its versions (docs/internals/sqlite-effects.md).
 /// </summary>
-internal sealed class EffectsReplica : IReplica
+internal sealed class EffectsReplica : IStoredReplica
 {
     private const int PageBytes = FixedSettings.PageSize;
     private const int FlushesPerFold = 4;
@@ -67,13 +67,11 @@ internal sealed class EffectsReplica : IReplica
 
     public long JournalBytes => _store.Sizes.JournalBytes;
 
-    public ConnectionFactory Factory => Generation.Factory;
+    public ConnectionFactory? FactoryIfOpen => _open?.Factory;
 
     public DatabaseSettings? Settings => _settings.Current;
 
-    public ITransactionSource? TransactionSource => _open;
-
-    public (int Count, long SavedBytes) Forks => (_open?.Forks.Count ?? 0, 0);
+    public TransactionSource? Transactions => _open?.Transactions;
 
     internal UploadSpool Spool { get; }
 
@@ -141,10 +139,10 @@ internal sealed class EffectsReplica : IReplica
             _services.TemporaryNames.Scan(applied.Command.Span);
         }
 
-        if (_open is { } open)
+        if (Transactions is { } open)
         {
             effects.ReportRowIds(open.Ids);
-            open.LastTime = open.Rules.FollowsClock ? applied.At.Clock : applied.At.Time;
+            open.LastTime = applied.At.Clock;
         }
 
         if (effects.RejectsEngine && SqlAnswerCodec.Decode(applied.Result.ToArray()).FirstFailure is { } refusal)
@@ -167,7 +165,7 @@ internal sealed class EffectsReplica : IReplica
         _writer.PrepareCommit(commit);
         if (changesMode)
         {
-            // Queries still use the statement replica's file, and continue during these fsyncs.
+            // Queries still use the previous replica, and continue during these fsyncs.
             _writer.Commit(commit);
             _store.Flush();
             _services.Files.InstallEffectsMarker();
@@ -250,8 +248,6 @@ internal sealed class EffectsReplica : IReplica
 
     public IImageReceiver BeginRestore() => new EffectsImageReceiver(_writer);
 
-    public ScratchBytes? NewAnswer() => _open?.Forks.NewAnswer();
-
     public void Suspect(SqliteException failure) => _structure.Suspect(failure);
 
     public void CheckIntegrity()
@@ -273,8 +269,6 @@ internal sealed class EffectsReplica : IReplica
     }
 
     public string[]? TakeRepair() => _structure.TakeRepair();
-
-    public void LoseForks() => _open?.Forks.Dispose();
 
     /// <summary>Pins the newest version for the executor. Thread-safe.</summary>
     internal ExecutorPin PinForExecutor()
@@ -331,7 +325,7 @@ internal sealed class EffectsReplica : IReplica
     {
         bool changesSchema = _writer.Traits.HasFlag(EffectsTraits.ChangesSchema);
         _writer.Commit(commit);
-        Generation.SchemaNumber += changesSchema ? 1 : 0;
+        Generation.Transactions.SchemaNumber += changesSchema ? 1 : 0;
         _subscribers.Commit();
         CountFreePages();
     }
@@ -357,10 +351,8 @@ internal sealed class EffectsReplica : IReplica
             _services.Alarm?.Invoke(problem);
         }
 
-        var open = new OpenGeneration(_services, _store, engine, _settings.Extensions)
-        {
-            LastTime = before?.LastTime ?? default,
-        };
+        var open = new OpenGeneration(_services, _store, engine, _settings.Extensions);
+        open.Transactions.LastTime = before?.Transactions.LastTime ?? default;
         _open = open;
         Use(engine);
         before?.Close();

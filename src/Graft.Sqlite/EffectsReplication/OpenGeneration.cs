@@ -1,10 +1,9 @@
-using Graft.Consensus;
 using Graft.Pages;
 
 namespace Graft.Sqlite;
 
 /// <summary>The connections to one generation of the database with one engine: readers and forks.</summary>
-internal sealed class OpenGeneration : ITransactionSource
+internal sealed class OpenGeneration
 {
     private readonly ReplicaServices _services;
     private readonly PageStore _store;
@@ -14,21 +13,16 @@ internal sealed class OpenGeneration : ITransactionSource
         (_services, _store, Engine, Factory) = (services, store, engine, services.OpenFiles(engine));
         Factory.Extensions = extensions;
         Readers = services.NewReaderPool(OpenIdleReader);
-        Forks = new PageForkStore(Factory, () => new ForkPin(StoredFile.Pin(store, PinKind.Cancelable)), services.Space)
+        var forks = new PageForkStore(
+            Factory,
+            () => new ForkPin(StoredFile.Pin(store, PinKind.Cancelable)),
+            services.Space
+        )
         {
             Shared = services.SharedPages,
         };
+        Transactions = new TransactionSource(Factory, store, forks);
     }
-
-    public SqlRules Rules => Engine.Rules;
-
-    public DateTimeOffset LastTime { get; set; }
-
-    public LogIndex Applied => _store.Applied;
-
-    public GeneratedIds Ids { get; } = new();
-
-    public long SchemaNumber { get; set; }
 
     internal Engine Engine { get; }
 
@@ -37,15 +31,7 @@ internal sealed class OpenGeneration : ITransactionSource
 
     internal ReaderPool Readers { get; }
 
-    internal PageForkStore Forks { get; }
-
-    public IFork TakeFork()
-    {
-        Factory.Extensions.ThrowIfIncomplete();
-        return Forks.Take();
-    }
-
-    public bool TryRenew(IFork fork) => Forks.TryRenew(fork);
+    internal TransactionSource Transactions { get; }
 
     /// <summary>Opens a reader that pins the newest version until <see cref="Reader.End"/>. Thread-safe.</summary>
     /// <exception cref="SqliteException">The database can't be read, or this object has been closed.</exception>
@@ -57,7 +43,7 @@ internal sealed class OpenGeneration : ITransactionSource
             return new Reader(
                 pin.Pages.Open(),
                 pin.Pages.Factory.OpenFunctions(entryClock: false),
-                Rules,
+                Engine.Rules,
                 _services.Time,
                 _services.Options.Inline,
                 isOnDemand: _services.Options.IsNamed
@@ -81,7 +67,7 @@ internal sealed class OpenGeneration : ITransactionSource
     /// <summary>Loses all forks, and opens no more connections. The readers must be retired separately.</summary>
     internal void Close()
     {
-        Forks.Dispose();
+        Transactions.Forks.Dispose();
         Factory.Dispose();
     }
 

@@ -8,8 +8,6 @@ internal sealed class ExecutorConnection : IDisposable
 {
     private const int KeptGrowthMax = 64 << 10;
 
-    private readonly UploadAssembler _loads;
-
     /// <summary>Opens the database.</summary>
     /// <param name="pages">The database's pages, which the caller must dispose after this object.</param>
     /// <param name="host">The state machine.</param>
@@ -36,7 +34,7 @@ internal sealed class ExecutorConnection : IDisposable
             }
 
             Session.Hooks.Observer = host.Observer;
-            _loads = new UploadAssembler(Session, host.Files, () => files.Open(host.Engine))
+            var loads = new UploadAssembler(Session, host.Files, () => files.Open(host.Engine))
             {
                 Incoming = files.Replacement,
                 Spool = host.Spool,
@@ -45,7 +43,7 @@ internal sealed class ExecutorConnection : IDisposable
                 Session,
                 EngineConfig,
                 accounts,
-                _loads,
+                loads,
                 new EngineUpgrade(Session, host.Engine, host.Files, files.Open) { Incoming = files.Replacement },
                 host.ExpensiveStatements,
                 corruption
@@ -136,7 +134,6 @@ internal sealed class ExecutorConnection : IDisposable
     public void Dispose()
     {
         Batch.Dispose();
-        _loads.Dispose();
         Session.Dispose();
     }
 }

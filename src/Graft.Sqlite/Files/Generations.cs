@@ -230,14 +230,6 @@ internal sealed class Generations
         _disk.Rename(Path.GetFileName(image), Path.GetFileName(path));
     }
 
-    /// <summary>Fsyncs a copy, which must not be open.</summary>
-    /// <param name="image">The copy's path, from <see cref="NewImage"/>.</param>
-    internal void FlushImage(string image)
-    {
-        using IDiskFile file = _disk.Open(Path.GetFileName(image), DiskAccess.ReadWrite);
-        file.Flush();
-    }
-
     /// <summary>Creates the file for a copy.</summary>
     /// <param name="image">The copy's path, from <see cref="NewImage"/>.</param>
     internal IDiskFile CreateImage(string image)

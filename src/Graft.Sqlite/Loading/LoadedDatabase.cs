@@ -17,18 +17,12 @@ internal static class LoadedDatabase
     /// <param name="factory">Opens the file.</param>
     /// <param name="files">The directory that contains the file.</param>
     /// <param name="path">The path of the file, which must not be open elsewhere.</param>
-    /// <param name="interruption">Cancels the work.</param>
     /// <returns>
     /// The reason for rejecting the file, which depends only on the file's bytes; null if the file is ready for
     /// <see cref="Adopt"/>.
     /// </returns>
     /// <exception cref="SqliteException">An error local to this node.</exception>
-    internal static string? Prepare(
-        ConnectionFactory factory,
-        Generations files,
-        string path,
-        Interruption? interruption = null
-    )
+    internal static string? Prepare(ConnectionFactory factory, Generations files, string path)
     {
         SqlErrors errors = SqlErrors.For(factory.Rules);
         if (!HasHeader(files, path))
@@ -38,7 +32,7 @@ internal static class LoadedDatabase
 
         try
         {
-            string? reason = Convert(factory, files, path, interruption);
+            string? reason = Convert(factory, files, path);
 
             // SQLite may report a failed read as corruption, and then only this node would reject the database.
             return !factory.SawFailure
@@ -74,19 +68,10 @@ internal static class LoadedDatabase
         loaded.Execute($"DELETE FROM _graft_setting WHERE name GLOB '{AutoincrementGaps.Setting}*'");
     }
 
-    private static string? Convert(
-        ConnectionFactory factory,
-        Generations files,
-        string path,
-        Interruption? interruption
-    )
+    private static string? Convert(ConnectionFactory factory, Generations files, string path)
     {
         string copy = files.NewImage();
-
-        // In the background, a full disk fails the conversion, which is repeated when the log entry is applied. During
-        // apply, the conversion waits for disk space instead.
-        using (SqliteConnection loaded = interruption is null ? factory.OpenSuccessor(path) : factory.OpenCopy(path))
-        using (interruption?.Watch(loaded))
+        using (SqliteConnection loaded = factory.OpenSuccessor(path))
         {
             if (Refuse(loaded, factory.Rules, SqlErrors.For(factory.Rules), builds: true, out _) is { } reason)
             {

@@ -17,7 +17,6 @@ namespace Graft.Sqlite;
 /// current database's files.
 /// </param>
 internal sealed class UploadAssembler(WriterSession session, Generations files, Func<ConnectionFactory> openFiles)
-    : IDisposable
 {
     private const string HashSetting = "load hash";
     private const string SizeSetting = "load size";
@@ -27,43 +26,11 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     // The value of BytesSetting for a spooled upload. Release 0.3.0 then rejects further chunks as too large.
     private const long Spooled = 2 * Upload.SizeMax;
 
-    private PreparedLoad? _prepared;
-    private string? _completedHash;
-    private bool _isDatabase;
-
     /// <summary>The file in which <see cref="End"/> assembles a database.</summary>
     internal IncomingFile Incoming { get; init; } = IncomingFile.StateOf(files);
 
     /// <summary>The leader's file for large databases; null under statement replication.</summary>
     internal UploadSpool? Spool { get; init; }
-
-    /// <summary>Whether a fully uploaded database is being assembled and checked. Thread-safe.</summary>
-    internal bool IsPreparing => Volatile.Read(ref _prepared) is { IsDone: false };
-
-    public void Dispose() => EndPreparation();
-
-    /// <summary>
-    /// Called after a commit. If a database has been fully uploaded, starts assembling and checking it in the
-    /// background (<see cref="PreparedLoad"/>).
-    /// </summary>
-    /// <param name="open">Opens a reader that sees the commit.</param>
-    internal void PrepareCompletedUpload(Func<Reader> open)
-    {
-        if (_completedHash is { } hash && _isDatabase)
-        {
-            EndPreparation();
-            try
-            {
-                Volatile.Write(ref _prepared, new PreparedLoad(hash, open(), openFiles(), files));
-            }
-            catch (SqliteException)
-            {
-                // No reader could be opened, so the upload's last entry will do all the work.
-            }
-        }
-
-        _completedHash = null;
-    }
 
     /// <summary>Begins an upload, aborting any that is in progress.</summary>
     internal void Begin(in Upload upload, in AppliedAt at)
@@ -110,8 +77,6 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
 
         session.AddPiece(offset, bytes.Span);
         session.SetSetting(BytesSetting, arrived);
-        _isDatabase = offset == 0 ? isHeader : _isDatabase;
-        _completedHash = arrived == Number(SizeSetting) ? Convert.ToHexStringLower(hash.Span) : null;
         return null;
     }
 
@@ -132,11 +97,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
         Incoming.Clear();
         using ConnectionFactory factory = openFiles();
         string? reason;
-        if (_prepared?.Finish(Convert.ToHexStringLower(hash.Span), out reason) is { } path)
-        {
-            Incoming.ReplaceWith(path);
-        }
-        else if (Spool is { } spool && Number(BytesSetting) == Spooled)
+        if (Spool is { } spool && Number(BytesSetting) == Spooled)
         {
             (long length, bool isIntact) = spool.MoveTo(Incoming, hash.Span, factory.Hashes);
             reason =
@@ -146,11 +107,9 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
         }
         else
         {
-            // If the preparation ran out of disk space, the leftover file would use space that is needed now.
-            EndPreparation();
             using (IDiskFile file = Incoming.Create())
             {
-                reason = Assemble(session.Connection, session.Errors, hash.Span, (bytes, offset) =>
+                reason = Assemble(hash.Span, (bytes, offset) =>
                 {
                     factory.Hashes?.Append(Incoming.Path, bytes, offset);
                     Incoming.Write(file, bytes, offset);
@@ -185,7 +144,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             return session.Errors.NoUpload;
         }
 
-        string? reason = Assemble(session.Connection, session.Errors, hash.Span, write: null);
+        string? reason = Assemble(hash.Span, write: null);
         if (reason is not null)
         {
             Clear();
@@ -211,7 +170,6 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     /// <summary>Discards the upload.</summary>
     internal void Clear()
     {
-        EndPreparation();
         Spool?.Dispose();
         session.Connection.Execute(
             $"DELETE FROM _graft_load WHERE offset>=0; DELETE FROM _graft_setting WHERE name IN ('{HashSetting}', "
@@ -220,29 +178,19 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     }
 
     /// <summary>Reads the chunks in order and verifies them.</summary>
-    /// <param name="connection">The database that holds the chunks.</param>
-    /// <param name="errors">The wording of errors.</param>
     /// <param name="hash">The expected SHA-256.</param>
     /// <param name="write">Receives the chunks.</param>
     /// <returns>
     /// The reason the chunks do not match the announced size and hash, which is the same on every node; null if they
     /// match.
     /// </returns>
-    internal static string? Assemble(
-        SqliteConnection connection,
-        SqlErrors errors,
-        ReadOnlySpan<byte> hash,
-        PieceWriter? write
-    )
+    private string? Assemble(ReadOnlySpan<byte> hash, PieceWriter? write)
     {
         using var sum = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        long size = long.Parse(
-            connection.Scalar($"SELECT value FROM _graft_setting WHERE name='{SizeSetting}'")!,
-            CultureInfo.InvariantCulture
-        );
+        long size = Number(SizeSetting);
         long offset = 0;
         using (
-            SqliteStatement chunks = connection.Prepare(
+            SqliteStatement chunks = session.Connection.Prepare(
                 "SELECT offset, bytes FROM _graft_load WHERE offset>=0 ORDER BY offset"
             )
         )
@@ -251,7 +199,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
             {
                 if (chunks.Integer(0) != offset)
                 {
-                    return errors.ChunkMissing(offset);
+                    return session.Errors.ChunkMissing(offset);
                 }
 
                 ReadOnlySpan<byte> bytes = chunks.Bytes(1);
@@ -263,13 +211,7 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
 
         return offset == size && sum.GetHashAndReset().AsSpan().SequenceEqual(hash)
             ? null
-            : errors.UploadMismatch(offset, size);
-    }
-
-    private void EndPreparation()
-    {
-        _prepared?.Dispose();
-        Volatile.Write(ref _prepared, null);
+            : session.Errors.UploadMismatch(offset, size);
     }
 
     private bool IsInProgress(ReadOnlySpan<byte> hash, in AppliedAt at)
@@ -291,5 +233,5 @@ internal sealed class UploadAssembler(WriterSession session, Generations files, 
     private long Number(string setting) => long.Parse(session.Setting(setting)!, CultureInfo.InvariantCulture);
 
     /// <summary>Receives one chunk.</summary>
-    internal delegate void PieceWriter(ReadOnlySpan<byte> bytes, long offset);
+    private delegate void PieceWriter(ReadOnlySpan<byte> bytes, long offset);
 }

@@ -119,7 +119,7 @@ internal sealed class SqlMeasure(bool isExact = false)
         : 1;
 
     /// <summary>Returns the view or table that a statement creates; null if it creates neither.</summary>
-    internal static SchemaObject? CreatedObject(ReadOnlySpan<byte> sql)
+    private static SchemaObject? CreatedObject(ReadOnlySpan<byte> sql)
     {
         var tokens = new SqlTokens(isExact: true);
         tokens.Read(sql);

@@ -74,7 +74,7 @@ internal sealed class NormalizedFile : IPageSource, IDisposable
 
     private unsafe void Scan()
     {
-        _file = VfsFile.OpenToRead(_files.Files, _path, SqliteVfs.MainDatabase)
+        _file = VfsFile.OpenToRead(_files.Files, _path)
             ?? throw new SqliteException(ResultCode.CannotOpen, $"Can't open '{_path}'.");
         Span<byte> contents = stackalloc byte[FixedSettings.PageSize];
         PageCount = 1;

@@ -3,10 +3,11 @@ using Graft.Pages;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// A fork that consists of an overlay on a pinned version. Use from one thread at a time, except where
-/// <see cref="IFork"/> documents otherwise.
+/// A private, writable view of the database as of one commit, on which an interactive transaction runs: an overlay on a
+/// pinned version. The memory is freed once the fork is disposed and its connection is closed.
 /// </summary>
-internal sealed class PageFork : IFork
+/// <remarks>Use from one thread at a time, unless a member is documented as thread-safe.</remarks>
+internal sealed class PageFork : IDisposable
 {
     // The pages reach the overlay only when SQLite's own cache is full. Hundreds of forks may be open.
     private const int MemoryBytes = 256 << 10;
@@ -33,16 +34,18 @@ internal sealed class PageFork : IFork
         lifetime.OnForkCreated();
     }
 
-    public ConnectionFactory Factory { get; }
+    /// <summary>The fork's own connection factory, which holds the transaction's clock.</summary>
+    internal ConnectionFactory Factory { get; }
 
-    public bool IsLost => Volatile.Read(ref _isDisposed) != 0 || Lifetime.HasEnded || _pin is { IsCancelled: true };
+    /// <summary>Whether the pages that the fork needs are gone, so that all reads fail. Thread-safe.</summary>
+    internal bool IsLost => Volatile.Read(ref _isDisposed) != 0 || Lifetime.HasEnded || _pin is { IsCancelled: true };
 
-    /// <inheritdoc/>
+    /// <summary>Whether the fork and its connection can be reset to a later commit.</summary>
     /// <remarks>
     /// A write to the overlay may have been a commit, after which SQLite could mistake its cached schema for the
     /// database's. A transaction that fits SQLite's cache rolls back without any write.
     /// </remarks>
-    public bool CanRenew => !IsLost && !_wasModified && _overlay is not { IsModified: true } && !Factory.SawFailure;
+    internal bool CanRenew => !IsLost && !_wasModified && _overlay is not { IsModified: true } && !Factory.SawFailure;
 
     internal ForkLifetime Lifetime { get; }
 
@@ -58,9 +61,12 @@ internal sealed class PageFork : IFork
         }
     }
 
-    public SqliteConnection Open() => Factory.OpenWriter(PageVfs.Path);
+    /// <summary>Opens the fork's connection.</summary>
+    /// <exception cref="SqliteException">The fork can't be read.</exception>
+    internal SqliteConnection Open() => Factory.OpenWriter(PageVfs.Path);
 
-    public void Suspend()
+    /// <summary>Stops retaining old pages until the fork is renewed. The connection must be idle until then.</summary>
+    internal void Suspend()
     {
         _view.Hide();
         _wasModified |= _overlay is { IsModified: true };

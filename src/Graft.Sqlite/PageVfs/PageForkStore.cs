@@ -6,12 +6,10 @@ namespace Graft.Sqlite;
 internal sealed class PageForkStore : IDisposable
 {
     private const long WriteBytesMax = 1L << 30;
-    private const long ResultBytesMax = 4L << 30;
 
     private readonly ConnectionFactory _files;
     private readonly Func<IForkPin> _pin;
     private readonly PageScratch _scratch;
-    private readonly TemporaryBudget _resultBudget;
     private readonly ForkLifetime _lifetime = new();
 
     /// <summary>Creates the store without opening any file.</summary>
@@ -23,7 +21,6 @@ internal sealed class PageForkStore : IDisposable
         files.Retain(PageVfs.Path);
         (_files, _pin) = (files, pin);
         _scratch = new PageScratch(files, new TemporaryBudget(WriteBytesMax, space));
-        _resultBudget = new TemporaryBudget(ResultBytesMax, space);
     }
 
     /// <summary>The budget for the pages of a named database's forks; otherwise null.</summary>
@@ -41,8 +38,9 @@ internal sealed class PageForkStore : IDisposable
         }
     }
 
-    /// <inheritdoc cref="ITransactionSource.TakeFork"/>
-    internal IFork Take()
+    /// <summary>Creates a fork of the last commit.</summary>
+    /// <exception cref="SqliteException">The database is not open.</exception>
+    internal PageFork Take()
     {
         ObjectDisposedException.ThrowIf(_lifetime.HasEnded, this);
         var fork = new PageFork(_files, _scratch, _lifetime) { Shared = Shared };
@@ -58,25 +56,16 @@ internal sealed class PageForkStore : IDisposable
         }
     }
 
-    /// <inheritdoc cref="ITransactionSource.TryRenew"/>
-    internal bool TryRenew(IFork fork)
+    /// <summary>Resets an idle fork to the last commit, so that its connection can be reused.</summary>
+    /// <returns>False if the fork can't be reused or belongs to another generation. Dispose the fork then.</returns>
+    internal bool TryRenew(PageFork fork)
     {
-        if (fork is not PageFork { CanRenew: true } own || own.Lifetime != _lifetime)
+        if (!fork.CanRenew || fork.Lifetime != _lifetime)
         {
             return false;
         }
 
-        own.Begin(_pin());
+        fork.Begin(_pin());
         return true;
     }
-
-    /// <summary>
-    /// Creates spill storage for a result that the client reads slowly, charged to the current thread's principal.
-    /// Thread-safe.
-    /// </summary>
-    /// <returns>Null if the database has been closed.</returns>
-    internal ScratchBytes? NewAnswer() =>
-        _files.TryRetain()
-            ? new ScratchBytes(_files.CreateTemporaryFile, 0, _resultBudget, TemporaryBudget.Current, _files.Release)
-            : null;
 }

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Sqlite;
 
-/// <summary>This node's copy of the database, in one <see cref="ReplicationMode"/>.</summary>
+/// <summary>This node's copy of the database.</summary>
 /// <remarks>
 /// Properties are thread-safe. Methods that return a task are called by the node and use the writer thread themselves.
 /// Call the other methods on the writer thread, unless they are documented as thread-safe.
@@ -17,26 +17,20 @@ internal interface IReplica : IDisposable
     /// <summary>Whether the state was discarded after a failed fsync or corruption.</summary>
     bool IsDiscarded { get; }
 
-    /// <summary>Whether a complete new state is waiting for the next commit.</summary>
-    bool HasReplacement { get; }
-
     /// <summary>The size of the database file in bytes.</summary>
     long DatabaseBytes { get; }
 
     /// <summary>The size of the committed changes that have not been copied into the database file yet.</summary>
     long JournalBytes { get; }
 
-    /// <summary>Opens real files in the database's directory with the current engine.</summary>
-    ConnectionFactory Factory { get; }
+    /// <summary>Opens real files in the database's directory with the current engine; null while closed.</summary>
+    ConnectionFactory? FactoryIfOpen { get; }
 
     /// <summary>The committed settings; null while they are unknown.</summary>
     DatabaseSettings? Settings { get; }
 
-    /// <summary>The source of forks for interactive transactions; null while no database is open.</summary>
-    ITransactionSource? TransactionSource { get; }
-
-    /// <summary>The number of forks, and the size of the pages that are saved for them.</summary>
-    (int Count, long SavedBytes) Forks { get; }
+    /// <summary>The source of interactive transactions; null unless a page store is open.</summary>
+    TransactionSource? Transactions { get; }
 
     /// <summary>Opens the state that the directory contains.</summary>
     /// <returns>The node's rows; empty for a new database.</returns>
@@ -44,12 +38,6 @@ internal interface IReplica : IDisposable
 
     /// <inheritdoc cref="IDiskStateMachine.CommitAsync"/>
     ValueTask CommitAsync(StateCommit commit);
-
-    /// <summary>
-    /// Makes the replacement the directory's state, durably and atomically, and moves queries to that state. This also
-    /// opens a replica that succeeds one of the other mode.
-    /// </summary>
-    void Install(StateCommit commit);
 
     /// <summary>Like <see cref="IDiskStateMachine.TryLeaveOpen"/>, on the node's thread.</summary>
     bool TryLeaveOpen();
@@ -69,12 +57,6 @@ internal interface IReplica : IDisposable
     /// <summary>Captures the committed state for a comparison with other nodes. Thread-safe.</summary>
     IStateDigest BeginDigest();
 
-    /// <summary>Starts receiving an image in this replica's format.</summary>
-    IImageReceiver BeginRestore();
-
-    /// <summary>Creates spill storage for a result that is consumed slowly, if available. Thread-safe.</summary>
-    ScratchBytes? NewAnswer();
-
     /// <summary>Reports an error of a read that may indicate corruption. Thread-safe.</summary>
     void Suspect(SqliteException failure);
 
@@ -84,9 +66,6 @@ internal interface IReplica : IDisposable
     /// <inheritdoc cref="CorruptionCheck.TakeRepair"/>
     string[]? TakeRepair();
 
-    /// <summary>Makes the reads of all interactive transactions fail. Thread-safe.</summary>
-    void LoseForks();
-
-    /// <summary>Closes the replica after one of the other mode has taken over its directory and its queries.</summary>
+    /// <summary>Closes the replica after its successor has taken over its directory and its queries.</summary>
     void Retire();
 }

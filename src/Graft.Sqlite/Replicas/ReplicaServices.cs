@@ -9,6 +9,7 @@ internal sealed class ReplicaServices
 {
     private const uint NamedRecentResults = 256;
     private const int QuotaSlots = 3;
+    private const long SpilledBytesMax = 4L << 30;
 
     private readonly Func<IReplica?> _current;
     private volatile Generations? _files;
@@ -17,6 +18,7 @@ internal sealed class ReplicaServices
     // The readers of the open database, or of the previous database during a replacement.
     private volatile ReaderPool? _readers;
     private TemporaryBudget? _temporary;
+    private volatile TemporaryBudget? _spilled;
     private bool _hasFreedSpace;
 
     /// <summary>Loads the SQLite library and starts the writer thread.</summary>
@@ -53,7 +55,7 @@ internal sealed class ReplicaServices
         Conversion = new ConversionGate(EngineConfig, () => Alarm is null) { IsHeld = options.HoldsConversion };
         Writer = new SqliteWorker("SQLite writer", options.Inline, keepsCaller: true, isOnDemand: options.IsNamed);
         Transactions = new TransactionManager(
-            () => ForClient(current()?.TransactionSource),
+            GetTransactionSource,
             Writer,
             Accounts,
             NewAnswer,
@@ -179,6 +181,7 @@ internal sealed class ReplicaServices
         }
 
         _temporary = new TemporaryBudget(Options.TemporaryBytesMax, _space, Budgets.TemporaryFiles);
+        _spilled = new TemporaryBudget(SpilledBytesMax, _space);
         var files = new Generations(Options.Disk ?? new FileDisk(directory), directory, OnDiskFull);
         if (Options.TracksRebuild)
         {
@@ -253,5 +256,26 @@ internal sealed class ReplicaServices
 
     private void Suspect(SqliteException failure) => _current()?.Suspect(failure);
 
-    private ScratchBytes? NewAnswer() => _current()?.NewAnswer();
+    // Creates spill storage for a result that is consumed slowly. Returns null if the database is closed.
+    private ScratchBytes? NewAnswer() =>
+        _current()?.FactoryIfOpen is { } files && files.TryRetain()
+            ? new ScratchBytes(files.CreateTemporaryFile, 0, _spilled!, TemporaryBudget.Current, files.Release)
+            : null;
+
+    private TransactionSource GetTransactionSource()
+    {
+        IReplica replica = ForClient(_current());
+        if (Conversion.WhyNot("begin a transaction") is { } reason)
+        {
+            // Unlike other rejections, this one reaches a remote client as an error that it doesn't retry.
+            throw new TransactionRefusedException(new SqlFailure(SqlFailure.OfRequest, ResultCode.Error, reason));
+        }
+
+        return replica.Mode == ReplicationMode.Effects
+            ? replica.Transactions ?? throw NotOpen
+            : throw new OverloadedException(
+                "can't begin a transaction, because the database is still being created; retry",
+                TimeSpan.FromSeconds(1)
+            );
+    }
 }

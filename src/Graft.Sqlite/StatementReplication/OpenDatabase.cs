@@ -1,9 +1,7 @@
-using Graft.Consensus;
-
 namespace Graft.Sqlite;
 
 /// <summary>An open generation of the database, including the writer and the readers.</summary>
-internal sealed class OpenDatabase : ITransactionSource, IDisposable
+internal sealed class OpenDatabase : IDisposable
 {
     private bool _disposed;
 
@@ -14,15 +12,12 @@ internal sealed class OpenDatabase : ITransactionSource, IDisposable
         UploadAssembler loads,
         EngineUpgrade upgrade,
         ReaderPool readers,
-        ForkStore forks,
         ExpensiveStatementCache expensiveStatements,
         CorruptionCheck corruption
     )
     {
-        (Session, Readers, Forks, Loads) = (session, readers, forks, loads);
-        Foreseen = session.Rules.ReadsAsSqlite ? null : new CompileCostPrecheck();
+        (Session, Readers) = (session, readers);
         Batch = new BatchTransaction(session, engineConfig, accounts, loads, upgrade, expensiveStatements, corruption);
-        session.Hooks.OpenIds = Batch.Ids;
 
         // Read the accounts first: server startup completes as soon as the agreed engine is known, and needs the
         // accounts by then.
@@ -30,45 +25,11 @@ internal sealed class OpenDatabase : ITransactionSource, IDisposable
         engineConfig.Read(session.Connection);
     }
 
-    public LogIndex Applied { get; set; }
-
     internal WriterSession Session { get; }
 
     internal BatchTransaction Batch { get; }
 
     internal ReaderPool Readers { get; }
-
-    /// <summary>The forks on which interactive transactions run. They are closed with the database.</summary>
-    internal ForkStore Forks { get; }
-
-    internal UploadAssembler Loads { get; }
-
-    /// <summary>
-    /// Checks the compile cost of commands before they are proposed; null if the active rule set already measures the
-    /// full cost.
-    /// </summary>
-    internal CompileCostPrecheck? Foreseen { get; }
-
-    SqlRules ITransactionSource.Rules => Session.Rules;
-
-    DateTimeOffset ITransactionSource.LastTime => Batch.LastTime;
-
-    GeneratedIds ITransactionSource.Ids => Batch.Ids;
-
-    long ITransactionSource.SchemaNumber => Session.SchemaNumber;
-
-    IFork ITransactionSource.TakeFork() => Forks.Take(Session.Connection);
-
-    bool ITransactionSource.TryRenew(IFork fork)
-    {
-        if (fork is not Fork { CanRenew: true } own || !own.BelongsTo(Forks))
-        {
-            return false;
-        }
-
-        own.Renew(Session.Connection);
-        return true;
-    }
 
     /// <summary>
     /// Closes the database and discards uncommitted changes. Active readers finish first and close afterwards.
@@ -85,9 +46,7 @@ internal sealed class OpenDatabase : ITransactionSource, IDisposable
         if (!_disposed)
         {
             _disposed = true;
-            Forks.Dispose();
             Batch.Dispose();
-            Loads.Dispose();
             Session.Dispose();
         }
     }

@@ -4,10 +4,10 @@ using Graft.Consensus;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// The replica under statement replication: every node executes each command on its own SQLite file in WAL mode
-/// (docs/internals/statement-replication.md).
+/// The replica under statement replication: every node executes each command on its own SQLite file in WAL mode. It
+/// replays old logs, and serves a database until the conversion (docs/internals/statement-replication.md).
 /// </summary>
-internal sealed class StatementReplica : IReplica
+internal sealed class StatementReplica : IStoredReplica
 {
     private const int PageBytes = FixedSettings.PageSize;
 
@@ -47,17 +47,14 @@ internal sealed class StatementReplica : IReplica
 
     public long JournalBytes => (_open?.Session.Hooks.WalPages ?? 0L) * PageBytes;
 
-    public ConnectionFactory Factory => State.Factory;
+    public ConnectionFactory? FactoryIfOpen => _state?.Factory;
 
     public DatabaseSettings? Settings =>
         _open?.Session is { } session ? new DatabaseSettings(session.AgreedTimeZone, session.DropTableCascade) : null;
 
-    public ITransactionSource? TransactionSource => _open;
+    public TransactionSource? Transactions => null;
 
-    public (int Count, long SavedBytes) Forks => _open?.Forks is { } forks ? (forks.Count, forks.SavedBytes) : default;
-
-    /// <summary>Whether this node is preparing an uploaded database.</summary>
-    internal bool IsPreparingLoad => _open?.Loads.IsPreparing == true;
+    private ConnectionFactory Factory => State.Factory;
 
     private OpenDatabase Database => _open ?? throw ReplicaServices.NotOpen;
 
@@ -135,7 +132,6 @@ internal sealed class StatementReplica : IReplica
             _guard.Run(() =>
             {
                 BatchTransaction transaction = Database.Batch;
-                _services.Transactions.RecordClock();
                 while (
                     applied < batch.Count
                     && transaction.TryApplyShallow(batch[applied], AppliedAtOf(batch, applied), out byte[]? answer)
@@ -153,7 +149,6 @@ internal sealed class StatementReplica : IReplica
             {
                 using var charged = new CommittedMemory(_services.Memory);
                 BatchTransaction transaction = Database.Batch;
-                _services.Transactions.RecordClock();
                 for (; applied < batch.Count; applied++)
                 {
                     byte[] answer = transaction.Apply(batch[applied], AppliedAtOf(batch, applied));
@@ -192,14 +187,11 @@ internal sealed class StatementReplica : IReplica
 
                     Durable = Planted.CommitTakenForDurable ? commit.Applied.Index : Durable;
                     _wal.AfterCommit(JournalBytes, Database.Readers);
-                    PrepareLoad();
                     CheckDiskSpace();
                     if (Database.Batch.Replacement.Successor is { } engine)
                     {
                         SwitchEngine(engine);
                     }
-
-                    Database.Applied = commit.Applied.Index;
                 });
             }
         });
@@ -267,7 +259,7 @@ internal sealed class StatementReplica : IReplica
 
     public IImageReceiver BeginRestore()
     {
-        // A replica that succeeds one of the other mode has no file yet, but needs an engine to check the image.
+        // A replica that succeeds another one has no file yet, but needs an engine to check the image.
         Engine engine = _services.EngineConfig.Current;
         _state ??= new StateFile(Files.Current, engine, _services.OpenFiles(engine));
         Files.ClearIncoming();
@@ -291,19 +283,15 @@ internal sealed class StatementReplica : IReplica
                 DisposeIfUnused(factory);
             }
         });
-        Durable = Database.Applied = commit.Applied.Index;
+        Durable = commit.Applied.Index;
         DisposeIfUnused(old);
     }
-
-    public ScratchBytes? NewAnswer() => _open?.Forks.NewAnswer();
 
     public void Suspect(SqliteException failure) => _corruption.Suspect(failure);
 
     public void CheckIntegrity() => _corruption.Check();
 
     public string[]? TakeRepair() => _corruption.TakeRepair();
-
-    public void LoseForks() => _open?.Forks.Dispose();
 
     public void Retire()
     {
@@ -318,12 +306,6 @@ internal sealed class StatementReplica : IReplica
         _open?.Dispose();
         Retire();
     }
-
-    /// <summary>
-    /// Returns the reason for rejecting a command that the active rule set would accept; null if there is none.
-    /// </summary>
-    internal string? WhyTooCostly(ReadOnlyMemory<byte> command) =>
-        _open is { Foreseen: { } costs } open ? costs.WhyNot(command, open.Session.Names) : null;
 
     /// <summary>Opens a read-only connection to the current file. Thread-safe.</summary>
     internal SqliteConnection OpenConnection()
@@ -414,7 +396,6 @@ internal sealed class StatementReplica : IReplica
             new UploadAssembler(session, Files, () => _services.OpenFiles(state.Engine)),
             new EngineUpgrade(session, state.Engine, Files, _services.OpenFiles),
             _services.NewReaderPool(() => OpenReader(state)),
-            new ForkStore(state.Factory, state.Path, space: _services.Space),
             _services.ExpensiveStatements,
             _corruption
         );
@@ -432,21 +413,6 @@ internal sealed class StatementReplica : IReplica
             Times = state.Factory.Times,
             AppliedSql = NodeRowTable.AppliedSql,
         };
-
-    // Prepares an uploaded database in the background, except in a simulation, where nothing runs concurrently with the
-    // writer.
-    private void PrepareLoad()
-    {
-        if (!_services.Options.Inline)
-        {
-            Database.Loads.PrepareCompletedUpload(() =>
-            {
-                Reader reader = OpenReader(State);
-                reader.Begin();
-                return _wal.Register(reader);
-            });
-        }
-    }
 
     private void CheckIncoming()
     {

@@ -7,7 +7,7 @@ namespace Graft.Sqlite;
 /// transactions.
 /// </summary>
 /// <param name="fork">The fork.</param>
-internal sealed class ForkedSession(IFork fork) : IDisposable
+internal sealed class ForkedSession(PageFork fork) : IDisposable
 {
     private WriterSession? _session;
     private TransactionRun? _run;
@@ -19,7 +19,7 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     /// <summary>The arguments of the last <see cref="Begin"/>.</summary>
     internal (TransactionHead Head, StatementRights? Rights) Settings { get; private set; }
 
-    /// <inheritdoc cref="ITransactionSource.Applied"/>
+    /// <inheritdoc cref="TransactionSource.Applied"/>
     internal LogIndex Applied { get; set; }
 
     /// <summary>The timestamp at which the session became idle.</summary>
@@ -68,7 +68,7 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
     /// <summary>
     /// Resets the fork to the latest commit, if the session can be reused. Call in a job of the writer.
     /// </summary>
-    internal bool TryRenew(ITransactionSource database) => CanRenew && database.TryRenew(fork);
+    internal bool TryRenew(TransactionSource database) => CanRenew && database.Forks.TryRenew(fork);
 
     /// <summary>Sets up the next transaction, which starts in SQLite only at the first call.</summary>
     internal void Begin(in TransactionHead head, StatementRights? rights) => _next = Settings = (head, rights);
@@ -87,7 +87,7 @@ internal sealed class ForkedSession(IFork fork) : IDisposable
                 MemoryScope.GrantConnection();
             }
 
-            _session ??= new WriterSession(fork.Open(), fork.Factory, replicatesEffects: fork is PageFork);
+            _session ??= new WriterSession(fork.Open(), fork.Factory, replicatesEffects: true);
             _session.Hooks.StopAfter(_stepsMax);
             _run ??= new TransactionRun(_session);
             _run.Begin(next.Head, next.Rights);

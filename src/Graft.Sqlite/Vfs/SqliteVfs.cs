@@ -36,11 +36,9 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     private readonly VfsTable* _under;
     private readonly bool _entryClock;
     private GCHandle _self;
-    private FileHeader* _main;
     private FileHeader* _wal;
     private long _temporary;
     private long _time;
-    private IFileChanges? _changes;
 
     /// <summary>Registers the VFS under a unique name.</summary>
     /// <param name="library">The library whose connections use it.</param>
@@ -126,17 +124,6 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     /// <summary>Whether <see cref="Temporary"/> applies to the temporary schema's database and journal.</summary>
     internal bool LimitsTemporaryDatabase { get; set; }
 
-    /// <summary>
-    /// The listener that is notified before the writer's files change; null while no fork needs their contents.
-    /// </summary>
-    internal IFileChanges? Changes => Volatile.Read(ref _changes);
-
-    /// <summary>The file of the single database that is open for writing; null if there is none.</summary>
-    internal FileHeader* MainFile => _main;
-
-    /// <summary>That database's WAL file.</summary>
-    internal FileHeader* WalFile => _wal;
-
     /// <summary>Fault injection for tests: a positive return value makes the operation fail with that code.</summary>
     internal Func<VfsCall, long, int>? InjectFault { get; set; }
 
@@ -155,13 +142,6 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     }
 
     void ICallbackOwner.OnCallbackFailed() => SawFailure = true;
-
-    /// <summary>Sets <see cref="Changes"/>. Call on the writer thread.</summary>
-    internal void Subscribe(IFileChanges listener) => Volatile.Write(ref _changes, listener);
-
-    /// <summary>Clears <see cref="Changes"/> unless another listener has replaced this one. Thread-safe.</summary>
-    /// <remarks>The forks of a replaced database can end at any time, even while the next database has forks.</remarks>
-    internal void Unsubscribe(IFileChanges listener) => Interlocked.CompareExchange(ref _changes, null, listener);
 
     /// <summary>Set whenever SQLite reads the time of <see cref="SetTime"/>.</summary>
     internal bool WasTimeRead { get; set; }
@@ -232,15 +212,11 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
             file->OwnName = temporaryName;
             vfs.Hashes?.OnOpened(Under(file), SqliteLibrary.Text(temporaryName == null ? name : temporaryName));
 
-            // Track only the first database and WAL file. Any later one belongs to an incoming state that is being
+            // Track only the first WAL file. Any later one belongs to an incoming state that is being
             // checked before it replaces the current state.
             if ((flags & Wal) != 0 && vfs._wal == null)
             {
                 vfs._wal = file;
-            }
-            else if ((flags & MainDatabase) != 0 && vfs._main == null)
-            {
-                vfs._main = file;
             }
 
             return code;
@@ -403,15 +379,10 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
         try
         {
             SqliteVfs vfs = Of(file);
-            vfs.Changes?.BeforeClose(file);
             vfs.Hashes?.OnClosed(Under(file));
             if (vfs._wal == file)
             {
                 vfs._wal = null;
-            }
-            else if (vfs._main == file)
-            {
-                vfs._main = null;
             }
 
             int code = Under(file)->Methods->Close(Under(file));
@@ -500,14 +471,11 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
                 return RecordResult(file, VfsCall.Write, ResultCode.InputOutputRead);
             }
 
-            vfs.Changes?.BeforeWrite(file, offset, count);
             int code;
             do
             {
                 code = WithFault(file, VfsCall.Write, Under(file)->Methods->Write(Under(file), bytes, count, offset));
-            } while (
-                code == ResultCode.Full && (vfs.Changes?.ReleaseSpace() == true || vfs.OnDiskFull?.Invoke() == true)
-            );
+            } while (code == ResultCode.Full && vfs.OnDiskFull?.Invoke() == true);
             return RecordResult(file, VfsCall.Write, code);
         }
         catch (Exception exception)
@@ -521,7 +489,6 @@ internal sealed unsafe partial class SqliteVfs : IDisposable, ICallbackOwner
     {
         try
         {
-            Of(file).Changes?.BeforeTruncate(file, size);
             Of(file).Hashes?.OnTruncated(Under(file), size);
             return Checked(file, VfsCall.Truncate, Under(file)->Methods->Truncate(Under(file), size));
         }

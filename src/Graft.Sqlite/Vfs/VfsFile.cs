@@ -30,12 +30,12 @@ internal sealed unsafe class VfsFile : IDisposable
         _file = (FileHeader*)NativeMemory.AllocZeroed((nuint)vfs->FileSize);
     }
 
-    /// <summary>Opens an existing file for reading.</summary>
+    /// <summary>Opens an existing database file for reading.</summary>
     /// <param name="vfs">The VFS that holds the file.</param>
     /// <param name="path">The file's path.</param>
-    /// <param name="kind"><see cref="SqliteVfs.MainDatabase"/> or <see cref="SqliteVfs.Wal"/>.</param>
     /// <returns>Null if it cannot be opened.</returns>
-    internal static VfsFile? OpenToRead(VfsTable* vfs, string path, int kind) => Open(vfs, path, OpenReadOnly | kind);
+    internal static VfsFile? OpenToRead(VfsTable* vfs, string path) =>
+        Open(vfs, path, OpenReadOnly | SqliteVfs.MainDatabase);
 
     /// <summary>Creates a file that is deleted when it is closed or the process exits.</summary>
     /// <returns>Null if it cannot be created.</returns>
