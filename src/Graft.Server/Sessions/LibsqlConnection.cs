@@ -16,7 +16,7 @@ internal sealed class LibsqlConnection(
 {
     private readonly SqlConnection _connection = new(
         new LocalBackend(database, caller, asker, lease, waiter, driver),
-        new ConnectionMemory { IsCarried = database.Machine is { CarriesConnections: true } }
+        new ConnectionMemory()
     );
 
     private readonly MissingCopies _missingCopies = new();
@@ -234,7 +234,7 @@ internal sealed class LibsqlConnection(
     {
         // An atomic request may be the corrected form of a rebuild that failed.
         string? single = IsAutocommit && !options.HasFlag(ExecutionOptions.Atomic) ? statements[0].Statement.Sql : null;
-        if ((ValidateCounters(statements) ?? (single is null ? null : _missingCopies.Validate(single))) is { } refusal)
+        if (single is not null && _missingCopies.Validate(single) is { } refusal)
         {
             return SqlResponse.Of(refusal);
         }
@@ -252,7 +252,7 @@ internal sealed class LibsqlConnection(
         else if (
             single is not null
             && response.Failure is { } failure
-            && (failure.Code != ResultCode.Error || !Memory.IsCarried || failure.Item < 0)
+            && (failure.Code != ResultCode.Error || failure.Item < 0)
         )
         {
             // SQLite would have run the statement, unless the error is in the SQL itself.
@@ -261,26 +261,4 @@ internal sealed class LibsqlConnection(
 
         return response;
     }
-
-    // Rejects the calls whose values can't be exact without the connection's state.
-    private SqlFailure? ValidateCounters(ConnectionStatement[] statements) =>
-        Memory.IsCarried ? null
-        : CounterCalls.FindUse(statements, CounterFunctions.TotalChanges) is var (item, _)
-            ? new SqlFailure(
-                item,
-                ResultCode.Authorization,
-                "total_changes() is not supported until all nodes are upgraded and use effects replication; "
-                    + "add up the results of changes() instead"
-            )
-        : database.Machine is { SqlRulesVersion: < 3 }
-        && Memory.State.LastRowId != 0
-        && CounterCalls.FindUse(statements, CounterFunctions.LastRowId) is var (at, _)
-        && CounterCalls.InsertsSeveralRows(statements[at])
-            ? new SqlFailure(
-                at,
-                ResultCode.Authorization,
-                "last_insert_rowid() is not available in this statement until all nodes are upgraded; "
-                    + "pass the rowid that the INSERT returned instead"
-            )
-        : null;
 }

@@ -29,22 +29,10 @@ internal readonly record struct PortableState(
     internal static PortableState Lost => new() { Unknown = CounterFunctions.All };
 
     /// <summary>Returns the state of a connection, or null if the state must stay on this node.</summary>
-    /// <remarks>Until the cluster carries connections, a node may exist that reads only two counters.</remarks>
     internal static PortableState? Of(ConnectionMemory memory) =>
-        memory switch
-        {
-            { State.HasTemporary: true } or { IsTemporaryLost: true } => null,
-            { IsCarried: true, State: var state } => new(
-                state.LastRowId,
-                state.Changes,
-                state.TotalChanges,
-                state.Pragmas,
-                memory.LostCounters
-            ),
-            { Pragmas: not PragmaFlags.None } => null,
-            _ when memory.LostCounters.HasFlag(CounterFunctions.LastRowId) => Lost,
-            _ => OfTwoCounters(memory.State.LastRowId, memory.State.Changes),
-        };
+        memory is { State: { HasTemporary: false } state, IsTemporaryLost: false }
+            ? new PortableState(state.LastRowId, state.Changes, state.TotalChanges, state.Pragmas, memory.LostCounters)
+            : null;
 
     /// <summary>Reads a baton. Returns null if the baton contains no state or belongs to another user.</summary>
     /// <param name="baton">The baton.</param>

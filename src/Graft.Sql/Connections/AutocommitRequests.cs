@@ -4,6 +4,7 @@ namespace Graft.Sqlite;
 internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory memory)
 {
     private const int AttemptsMax = 20;
+    private const string Applied = "the write was applied and must not be repeated, but its result may be wrong";
 
     internal async ValueTask<SqlResponse> ExecuteAsync(
         IReadOnlyList<ConnectionStatement> statements,
@@ -17,10 +18,8 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
         {
             ConnectionRequest prepared = memory.Prepare(statements, isInTransaction: false, isFirst: true);
             var query = new SqlQuery(prepared.Sent) { Connection = prepared.State };
-            response = memory.Accept(
-                prepared,
-                await backend.QueryAsync(query, options.HasFlag(ExecutionOptions.Streamed), cancellation)
-            );
+            response = await backend.QueryAsync(query, options.HasFlag(ExecutionOptions.Streamed), cancellation);
+            memory.Accept(prepared, response.First);
         }
 
         if (response is null || NeedsWriter(statements, response))
@@ -114,12 +113,7 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
             return await SendAsync(new SqlRequest([vacuum.Statement]), cancellation);
         }
 
-        ConnectionStatement[] pragmas = memory.PragmasSince(PragmaFlags.None);
-        ConnectionRequest prepared = memory.Prepare(
-            pragmas.Length == 0 ? statements : [.. pragmas, .. statements],
-            isInTransaction: false,
-            isFirst: true
-        );
+        ConnectionRequest prepared = memory.Prepare(statements, isInTransaction: false, isFirst: true);
         var request = new SqlRequest(prepared.Sent)
         {
             AllOrNothing = options.HasFlag(ExecutionOptions.Atomic),
@@ -129,7 +123,7 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
         SqlResponse response;
         try
         {
-            response = memory.Accept(prepared, await SendAsync(request, cancellation));
+            response = await SendAsync(request, cancellation);
         }
         catch (UnknownOutcomeException)
         {
@@ -139,12 +133,19 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
             throw;
         }
 
+        memory.Accept(prepared, response.First);
+        if (ConnectionMemory.FindIgnoredState(response, Applied) is { } ignored)
+        {
+            memory.LostCounters = CounterFunctions.All;
+            return SqlResponse.Of(ignored);
+        }
+
         // A transaction would ignore a statement that switches foreign keys.
-        return response.First.Refusal is { Code: ResultCode.TooBig }
+        return
+            response.First.Refusal is { Code: ResultCode.TooBig }
             && statements.All(static each => each.Info.ForeignKeys is null)
-                ? await WriteInTransactionAsync(statements, options, cancellation)
-            : pragmas.Length == 0 ? response
-            : response.Slice(pragmas.Length, statements.Count);
+            ? await WriteInTransactionAsync(statements, options, cancellation)
+            : response;
     }
 
     // Asking for more steps or time queues a request with the other expensive writes, so try the default budget first.

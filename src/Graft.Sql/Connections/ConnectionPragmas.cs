@@ -43,12 +43,4 @@ internal static class ConnectionPragmas
         SqlValue[] value = [SqlValue.FromInteger(PragmaDefinition.IsOn(settings, flag) ? 1 : 0)];
         return new SqlRows(0, [new SqlColumn(statement.Name, "", "")], value, 0, 0);
     }
-
-    /// <summary>
-    /// Returns the statements that change the settings on a node that ignores the connection's state.
-    /// </summary>
-    internal static IEnumerable<ConnectionStatement> Change(PragmaFlags from, PragmaFlags to) =>
-        PragmaDefinition
-            .All.Where(each => each.Flag != PragmaFlags.QueryOnly && (from ^ to).HasFlag(each.Flag))
-            .Select(each => ConnectionStatement.Of(each.ToSql(to)));
 }

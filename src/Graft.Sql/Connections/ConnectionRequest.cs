@@ -5,11 +5,9 @@ namespace Graft.Sqlite;
 /// <param name="Sent">The statements to send.</param>
 /// <param name="State">The state to send.</param>
 /// <param name="IsInTransaction">Whether the statements run in an interactive transaction.</param>
-/// <param name="Calls">The function calls that were replaced with their values, if any.</param>
 internal sealed record ConnectionRequest(
     IReadOnlyList<ConnectionStatement> Statements,
     SqlStatement[] Sent,
     ConnectionState State,
-    bool IsInTransaction,
-    CounterCalls? Calls
+    bool IsInTransaction
 );

@@ -41,7 +41,7 @@ internal sealed record SqlResponse(SqlAnswer First, RemainingChunks? Rest = null
     }
 
     /// <summary>Transforms every chunk.</summary>
-    internal SqlResponse Map(Func<SqlAnswer, SqlAnswer> map)
+    private SqlResponse Map(Func<SqlAnswer, SqlAnswer> map)
     {
         Rest?.AddMap(map);
         return new SqlResponse(map(First), Rest);
