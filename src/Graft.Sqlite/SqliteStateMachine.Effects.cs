@@ -157,7 +157,12 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             Idle = _services.NamedBudgets?.Idle,
             Pin = pin,
             KnownSettings = () => effects?.SettingRows,
-            OpenStatementReader = replica is StatementReplica statements ? statements.OpenConnection : null,
+            OpenSwitchSource = replica switch
+            {
+                EmptyReplica empty => empty.OpenConnection,
+                StatementReplica statements => statements.OpenConnection,
+                _ => null,
+            },
             Observer = observer,
         };
     }
@@ -184,6 +189,6 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             ? new(observer, () => ((EffectsReplica)Replica).PinForExecutor(), CreateExecutorHost)
             : null;
 
-    // Before the switch, effects go to the replica that will succeed the statement replica.
+    // Before the switch, effects go to the replica that will succeed the current one.
     private EffectsReplica EffectsTarget() => (EffectsReplica)ReplicaFor(ReplicationMode.Effects);
 }

@@ -28,7 +28,7 @@ public sealed partial class SqliteStateMachine : IRepairableStateMachine
         (_successor, _isRestored, _keepsReplaced) = (null, false, false);
         _replica?.Dispose();
         _services.Files.StartOver(_services.Options.TracksRebuild, isRetry);
-        _replica = new StatementReplica(_services);
+        _replica = new EmptyReplica(_services);
         _replica.Open();
     }
 }

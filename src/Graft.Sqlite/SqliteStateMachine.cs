@@ -231,6 +231,11 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     {
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(batch);
+        if (Replica is EmptyReplica empty)
+        {
+            await _services.Writer.RunAsync(() => BeginStatements(empty));
+        }
+
         if (Replica is not StatementReplica replica)
         {
             throw new InvalidOperationException(
@@ -511,7 +516,7 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         }
 
         _services.Files.DeleteStore();
-        _replica = new StatementReplica(_services);
+        _replica = _services.Files.HasState ? new StatementReplica(_services) : new EmptyReplica(_services);
         return _replica.Open();
     }
 
@@ -537,8 +542,24 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
     private void ChangeMode(IStoredReplica successor, StateCommit commit)
     {
         IReplica previous = Replica;
-        successor.Install(previous is StatementReplica statements ? statements.WithStoredRows(commit) : commit);
+        successor.Install(
+            previous switch
+            {
+                EmptyReplica empty => empty.WithStoredRows(commit),
+                StatementReplica statements => statements.WithStoredRows(commit),
+                _ => commit,
+            }
+        );
         (_replica, _successor) = (successor, null);
         previous.Retire();
+    }
+
+    // The first command comes from an old log, or from a caller that has no executor.
+    private void BeginStatements(EmptyReplica empty)
+    {
+        RollBack();
+        var statements = (StatementReplica)ReplicaFor(ReplicationMode.Statements);
+        statements.PrepareEmpty();
+        ChangeMode(statements, empty.LastCommit);
     }
 }

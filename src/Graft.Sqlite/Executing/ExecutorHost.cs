@@ -60,9 +60,10 @@ internal sealed class ExecutorHost
     internal Func<ExecutorPin>? Pin { get; init; }
 
     /// <summary>
-    /// Opens a connection that reads the database of statement replication, from any thread. Null after the switch.
+    /// Opens a connection that reads the empty or old database that the switch copies, from any thread. Null after the
+    /// switch.
     /// </summary>
-    internal Func<SqliteConnection>? OpenStatementReader { get; init; }
+    internal Func<SqliteConnection>? OpenSwitchSource { get; init; }
 
     /// <summary>
     /// Returns the settings that this node has last loaded, from any thread; null if that load failed.

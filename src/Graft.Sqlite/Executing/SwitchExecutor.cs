@@ -30,7 +30,7 @@ internal sealed class SwitchExecutor(ExecutorHost host, int partBytesMax) : SqlE
 
     protected override Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, in AppliedAt at)
     {
-        using (SqliteConnection source = Host.OpenStatementReader!())
+        using (SqliteConnection source = Host.OpenSwitchSource!())
         {
             source.Execute("BEGIN");
             Copy(source, agreed: Check(source, command));

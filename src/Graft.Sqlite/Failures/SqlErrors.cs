@@ -11,10 +11,6 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal partial class SqlErrors
 {
-    internal const string ExpansionTooLarge =
-        "the request is too expensive: its views and common table expressions expand to millions of tokens; "
-        + "split it into simpler statements. Nothing was applied";
-
     internal const string GeneratedColumnsTooDeep =
         "the request is too expensive: a chain of generated columns that refer to each other has more than 10,000 "
         + "tokens; compute some of them in the application. Nothing was applied";

@@ -23,6 +23,7 @@ internal sealed class Generations
     private const string WrongName = "wrong.db";
     private const string IncomingName = "incoming.db";
     private const string RebuildMarkerName = "rebuilding";
+    private const string NodeRowsName = "node-rows";
     private const string ImagePrefix = "image-";
     private const string TemporarySuffix = ".tmp";
     private const string WalIndexSuffix = "-shm";
@@ -51,7 +52,9 @@ internal sealed class Generations
     internal Generations(IDisk disk, string directory, Func<bool>? onDiskFull = null)
     {
         (_disk, _directory, OnDiskFull) = (disk, directory, onDiskFull);
-        CreateDirectory();
+
+        // A named database can be created while a follower's disk is full. Failing would halt that replica.
+        RetryOnFullDisk(() => _disk.CreateDirectory(string.Empty));
         IReadOnlyList<string> names = _disk.ListFiles(string.Empty);
         foreach (string name in names)
         {
@@ -74,6 +77,7 @@ internal sealed class Generations
                 && !name.EndsWith(FailedSuffix, StringComparison.Ordinal);
             if (
                 isOlder
+                || (HasState && name.StartsWith(NodeRowsName, StringComparison.Ordinal))
                 || name.StartsWith(IncomingName, StringComparison.Ordinal)
                 || name.StartsWith(ImagePrefix, StringComparison.Ordinal)
                 || name.EndsWith(TemporarySuffix, StringComparison.Ordinal)
@@ -162,8 +166,26 @@ internal sealed class Generations
         _isRebuilding = false;
     }
 
-    /// <summary>Starts the first generation.</summary>
-    internal void BeginFirst() => _current = Math.Max(_current, 1);
+    /// <summary>Reads the rows of a database that has no state yet, and makes their file durable.</summary>
+    /// <returns>No bytes if the file does not exist.</returns>
+    internal byte[] ReadNodeRows()
+    {
+        byte[] bytes = _disk.ReadIfExists(NodeRowsName, Array.MaxLength).ToArray();
+
+        // A killed process may have left the name in the OS cache, where it can still be lost.
+        if (bytes.Length > 0)
+        {
+            FlushNames();
+        }
+
+        return bytes;
+    }
+
+    /// <summary>Durably replaces those rows. Waits on a full disk, like <see cref="WriteIncoming"/>.</summary>
+    internal void WriteNodeRows(byte[] bytes) => RetryOnFullDisk(() => _disk.ReplaceRootFile(NodeRowsName, bytes));
+
+    /// <summary>Deletes those rows, once a state has taken them over.</summary>
+    internal void DeleteNodeRows() => _disk.DeleteIfExists(NodeRowsName);
 
     /// <summary>Starts to watch for the deletion or replacement of the current state's file.</summary>
     internal void TrackCurrent() => _disk.Tracking()?.Add(NameOf(_current), FileUse.State);
@@ -189,18 +211,18 @@ internal sealed class Generations
     /// </summary>
     internal IDiskFile CreateIncoming() => Create(IncomingName);
 
-    private void CreateDirectory()
+    private void RetryOnFullDisk(Action write)
     {
         while (true)
         {
             try
             {
-                _disk.CreateDirectory(string.Empty);
+                write();
                 return;
             }
             catch (DiskException full) when (full.Error == DiskError.NoSpace && OnDiskFull?.Invoke() == true)
             {
-                // A named database can be created while a follower's disk is full. Failing would halt that replica.
+                // The write can be repeated.
             }
         }
     }
@@ -390,6 +412,7 @@ internal sealed class Generations
         ReplicatesEffects = false;
         Delete(Current);
         ClearIncoming();
+        DeleteNodeRows();
         _disk.DeleteIfExists(NameOf(_current) + MarkerSuffix);
         Volatile.Write(ref _current, _current + 1);
 

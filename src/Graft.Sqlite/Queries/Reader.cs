@@ -180,7 +180,7 @@ internal sealed class Reader : IDisposable
         }
 
         Begin();
-        Applied = Pin?.Version.Applied ?? External?.Applied ?? ReadApplied();
+        Applied = Pin?.Version.Applied ?? External?.Applied ?? (AppliedSql is null ? LogIndex.Zero : ReadApplied());
         return true;
     }
 

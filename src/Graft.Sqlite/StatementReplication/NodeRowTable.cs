@@ -50,20 +50,4 @@ internal static class NodeRowTable
 
         return rows;
     }
-
-    /// <summary>Returns a commit that replaces all rows: the stored rows with the given commit's changes.</summary>
-    internal static StateCommit Merge(SqliteConnection connection, StateCommit commit)
-    {
-        var rows = new SortedDictionary<string, StateRow>(StringComparer.Ordinal);
-        foreach (StateRow row in Read(connection).Concat(commit.Rows))
-        {
-            rows[Convert.ToHexString(row.Key.Span)] = row;
-        }
-
-        return commit with
-        {
-            Rows = [.. rows.Values.Where(static row => row.Value is not null)],
-            ReplacesRows = true,
-        };
-    }
 }

@@ -64,8 +64,6 @@ internal sealed class StatementReplica : IStoredReplica
 
     public IReadOnlyList<StateRow> Open()
     {
-        bool isNew = !Files.HasState;
-        Files.BeginFirst();
         Use(_services.EngineConfig.Engines.Own);
         try
         {
@@ -80,10 +78,6 @@ internal sealed class StatementReplica : IStoredReplica
 
         Files.FlushNames();
         Files.TrackCurrent();
-        if (isNew)
-        {
-            return [];
-        }
 
         // A killed process may have left commits in the OS cache, where they can still be lost.
         if (!Planted.OpenedTakenForDurable)
@@ -259,10 +253,7 @@ internal sealed class StatementReplica : IStoredReplica
 
     public IImageReceiver BeginRestore()
     {
-        // A replica that succeeds another one has no file yet, but needs an engine to check the image.
-        Engine engine = _services.EngineConfig.Current;
-        _state ??= new StateFile(Files.Current, engine, _services.OpenFiles(engine));
-        Files.ClearIncoming();
+        ClearIncoming();
         return new StatementImageReceiver(Files, CheckIncoming);
     }
 
@@ -307,6 +298,13 @@ internal sealed class StatementReplica : IStoredReplica
         Retire();
     }
 
+    /// <summary>Makes an empty database the replacement. <see cref="Install"/> creates its file.</summary>
+    internal void PrepareEmpty()
+    {
+        ClearIncoming();
+        _restored = true;
+    }
+
     /// <summary>Opens a read-only connection to the current file. Thread-safe.</summary>
     internal SqliteConnection OpenConnection()
     {
@@ -316,7 +314,7 @@ internal sealed class StatementReplica : IStoredReplica
 
     /// <summary>Completes a commit with the unchanged rows, for a replica that has none of them.</summary>
     internal StateCommit WithStoredRows(StateCommit commit) =>
-        commit.ReplacesRows ? commit : NodeRowTable.Merge(Database.Session.Connection, commit);
+        commit.ReplacesRows ? commit : NodeRows.Merge(NodeRowTable.Read(Database.Session.Connection), commit);
 
     private AppliedAt AppliedAtOf(CommandBatch batch, int position)
     {
@@ -413,6 +411,14 @@ internal sealed class StatementReplica : IStoredReplica
             Times = state.Factory.Times,
             AppliedSql = NodeRowTable.AppliedSql,
         };
+
+    private void ClearIncoming()
+    {
+        // A replica that succeeds another one has no file yet, but needs an engine to open the incoming state.
+        Engine engine = _services.EngineConfig.Current;
+        _state ??= new StateFile(Files.Current, engine, _services.OpenFiles(engine));
+        Files.ClearIncoming();
+    }
 
     private void CheckIncoming()
     {
