@@ -512,10 +512,9 @@ public sealed class AccountTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task The_schema_is_copied_without_the_pages_in_it_which_differ_between_nodes()
     {
-        await using TestDatabase database = await OpenAsync("read:t");
+        await using TestDatabase database = await OpenAsync("read:t", ReplicationMode.Statements);
 
         Assert.Contains(
             "select the other columns by name",
@@ -533,7 +532,6 @@ public sealed class AccountTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task The_schema_is_copied_with_its_root_pages_when_all_nodes_have_the_same_pages()
     {
         await using TestDatabase database = await OpenAsync("read:t");
@@ -553,9 +551,12 @@ public sealed class AccountTests
         return backup.ToArray();
     }
 
-    private static async Task<TestDatabase> OpenAsync(string permissions)
+    private static async Task<TestDatabase> OpenAsync(
+        string permissions,
+        ReplicationMode mode = ReplicationMode.Effects
+    )
     {
-        TestDatabase database = await TestDatabase.OpenAsync();
+        TestDatabase database = await TestDatabase.OpenAsync(mode);
         await database.ExecuteAsync(Schema);
         AccountRights rights = permissions
             .Split(',')

@@ -1,7 +1,6 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests libSQL's <c>ALTER TABLE … ALTER COLUMN … TO …</c>.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class AlterColumnTests
 {
     private const string Author =

@@ -1,11 +1,11 @@
 namespace Graft.Sqlite.Tests;
 
-public sealed class ApplyTests
+public class ApplyTests : BothModesTests
 {
     [Fact]
     public async Task Statements_run_and_return_results()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         SqlAnswer made = await database.ExecuteAsync("CREATE TABLE t(id INTEGER PRIMARY KEY, name TEXT)");
         Assert.Equal("changed 0 last 0", TestDatabase.Text(made));
         SqlAnswer added = await database.ExecuteAsync(
@@ -20,7 +20,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task Multiple_statements_run_and_consume_parameters_in_order()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         SqlAnswer answer = await database.ExecuteAsync(
             "CREATE TABLE t(a, b); INSERT INTO t VALUES (?, random()); "
                 + "-- a comment\n INSERT INTO t VALUES (?, ?) RETURNING a, b;",
@@ -35,7 +35,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task Without_a_transaction_execution_continues_after_an_error()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         SqlAnswer answer = await database.ExecuteItemsAsync(
             "CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES (1); INSERT INTO t VALUES (1); INSERT INTO t VALUES (2)"
         );
@@ -51,7 +51,7 @@ public sealed class ApplyTests
     [InlineData("INSRT")]
     public async Task An_atomic_request_rolls_back_on_error(string last)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES (1)");
         SqlAnswer answer = (
             await database.ExecuteAsync(
@@ -73,7 +73,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task ATransactionWithinARequestWorksAsInSqliteAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         await database.ExecuteAsync(
             "BEGIN; INSERT INTO t VALUES (1); ROLLBACK; BEGIN IMMEDIATE; INSERT INTO t VALUES (2); COMMIT; "
@@ -112,7 +112,7 @@ public sealed class ApplyTests
     [InlineData("INSERT INTO r VALUES (1)")]
     public async Task A_statement_that_rolls_back_does_not_undo_other_writes(string killer)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync(
             "CREATE TABLE t(a UNIQUE); CREATE TABLE r(a); CREATE TRIGGER tr BEFORE INSERT ON r BEGIN SELECT "
                 + "RAISE(ROLLBACK, 'no'); END"
@@ -134,7 +134,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task Deferred_foreign_keys_are_checked_at_the_same_points_as_in_sqlite()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync(
             "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p(id) DEFERRABLE INITIALLY DEFERRED)"
         );
@@ -175,7 +175,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task The_step_budget_aborts_an_endless_statement()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         SqlAnswer[] answers = await database.ExecuteAsync(
             TestDatabase.Request("INSERT INTO t VALUES (1)"),
@@ -194,7 +194,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task An_oversized_result_rolls_back_its_request()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         SqlAnswer answer = (
             await database.ExecuteAsync(
@@ -209,10 +209,9 @@ public sealed class ApplyTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_commit_writes_one_data_page_and_one_metadata_page()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         var place = new StateRow(new byte[] { 1 }, new byte[52]);
         await database.CommitAsync(place);
@@ -225,7 +224,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task A_later_error_does_not_hide_an_oversized_result()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         var request = new SqlRequest([
             new SqlStatement("PRAGMA secure_delete=ON"),
             new SqlStatement("PRAGMA secure_delete=ON"),
@@ -238,7 +237,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task ARowWithTheHighestRowidIsRefusedAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         SqlAnswer answer = await database.ExecuteAsync("INSERT INTO t(rowid, a) VALUES (9223372036854775807, 1)");
         Assert.Contains("maximum rowid", answer.Refusal!.Message, StringComparison.Ordinal);
@@ -250,7 +249,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task A_random_rowid_never_appears_in_a_result()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         SqlRequest request = TestDatabase.Request(
             "INSERT INTO t(rowid, a) VALUES (9223372036854775807, 1); INSERT INTO t VALUES (2); "
@@ -272,7 +271,7 @@ public sealed class ApplyTests
     [InlineData("INSERT INTO t(rowid, a) VALUES (9223372036854775807, 1), (NULL, 2), (NULL, 3)")]
     public async Task The_step_count_does_not_depend_on_a_random_rowid(string sql)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync(
             "CREATE TABLE t(a); CREATE TRIGGER g AFTER INSERT ON t WHEN new.rowid % 2 BEGIN UPDATE t SET a=a + 1; END"
         );
@@ -285,7 +284,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task Malformed_commands_are_rejected()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         ReadOnlyMemory<byte>[] answers = await database.ApplyCommandsAsync(
             ReadOnlyMemory<byte>.Empty,
             new byte[] { 1, 1 },
@@ -300,7 +299,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task State_rows_survive_a_reopen_and_uncommitted_statements_do_not()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         Assert.Empty(database.OpenedWith);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         await database.ApplyAsync(TestDatabase.Request("INSERT INTO t VALUES (1)"));
@@ -318,12 +317,11 @@ public sealed class ApplyTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_vacuum_that_is_replayed_after_a_crash_yields_the_same_state()
     {
         const string Gaps = "CREATE TABLE t(a); INSERT INTO t VALUES (1), (2), (3); DELETE FROM t WHERE a=1";
-        await using TestDatabase healthy = await TestDatabase.OpenAsync();
-        await using TestDatabase crashed = await TestDatabase.OpenAsync();
+        await using TestDatabase healthy = await TestDatabase.OpenAsync(ReplicationMode.Statements);
+        await using TestDatabase crashed = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await healthy.ExecuteAsync(Gaps);
         await crashed.ExecuteAsync(Gaps);
         ulong before = crashed.Index;
@@ -343,7 +341,7 @@ public sealed class ApplyTests
     [Fact]
     public async Task AVacuumStandsAloneAndShrinksTheDatabaseAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (zeroblob(1000000)); DELETE FROM t");
         Assert.NotEqual("0", await database.RowsAsync("PRAGMA freelist_count"));
         Assert.True(database.Machine.StandsAlone(SqlWire.Encode(TestDatabase.Request("vacuum;"))));

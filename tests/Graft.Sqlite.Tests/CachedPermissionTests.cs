@@ -12,7 +12,6 @@ public sealed class CachedPermissionTests
         """;
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task A_repeated_write_is_checked_once()
     {
         await using TestDatabase database = await OpenAsync("write:t");

@@ -76,10 +76,9 @@ public sealed class CallbackGuardTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task An_exception_in_the_vfs_halts_the_node_and_commits_nothing()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
         database.Machine.WriterFiles.InjectFault = static (call, _) =>
             call == VfsCall.Write ? throw new InvalidOperationException("injected") : 0;

@@ -4,7 +4,6 @@ namespace Graft.Sqlite.Tests;
 /// <remarks>All databases in the process share the budget, so these tests run alone.</remarks>
 [CollectionDefinition(nameof(ChangedPagesTests), DisableParallelization = true)]
 [Collection(nameof(ChangedPagesTests))]
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class ChangedPagesTests
 {
     // 24 MiB of pages, more than SQLite's cache holds.
@@ -16,7 +15,7 @@ public sealed class ChangedPagesTests
     [Trait("Tier", "All")]
     public async Task AStatementThatChangesMoreThanTheCacheHoldsWritesNothingBeforeTheCommitAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Inline = false,

@@ -92,10 +92,9 @@ public sealed class ClusterEngineConfigTests
     /// corruption.
     /// </summary>
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_schema_from_a_newer_sqlite_is_reported_as_a_version_mismatch()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         string path = Assert.Single(Directory.GetFiles(database.Directory, "state-*.db"));
         await database.Machine.DisposeAsync();

@@ -32,13 +32,12 @@ public sealed class ClusterTests
                     await TextAsync(c, "SELECT * FROM t"),
                 ];
                 Assert.Single(all.Distinct(StringComparer.Ordinal));
-                Assert.All([a, b, c], static node => Assert.Equal(TestReplication.Mode, node.Machine.Replication));
+                Assert.All([a, b, c], static node => Assert.Equal(ReplicationMode.Effects, node.Machine.Replication));
             }
         );
 
     [Fact]
     [Trait("Tier", "All")]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public void Row_changes_are_read_on_a_follower_through_a_failover_and_expire_when_idle() =>
         Play(
             static async (world, at) =>
@@ -268,7 +267,6 @@ public sealed class ClusterTests
 
     [Fact]
     [Trait("Tier", "All")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public void ADatabaseThatDiffersFromTwoOthersIsReplacedAndKeptAside() =>
         Play(
             static async (world, at, root) =>
@@ -300,7 +298,8 @@ public sealed class ClusterTests
                 await WriteAsync(at("c"), "INSERT INTO t VALUES ('last')");
                 Assert.Equal("'right'\n'later'\n'last'", await TextAsync(at("c"), "SELECT x FROM t"));
                 Assert.True(File.Exists(aside));
-            }
+            },
+            isUnconverted: true
         );
 
     // Simulates this node alone applying an entry differently.
@@ -461,21 +460,20 @@ public sealed class ClusterTests
     internal static void Play(
         Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story,
         ulong trailing = 10_000,
-        IWriterObserver? observer = null,
-        SqliteExtension? extension = null
-    ) => Play((world, at, _) => story(world, at), trailing, observer: observer, extension: extension);
+        SqliteExtension? extension = null,
+        bool isUnconverted = false
+    ) => Play((world, at, _) => story(world, at), trailing, extension: extension, isUnconverted: isUnconverted);
 
-    private static void Play(
+    internal static void Play(
         Func<MemoryCluster, Func<string, SqliteDatabase>, string, Task> story,
         ulong trailing = 10_000,
         SqlRules? rules = null,
         Func<string, SqlTimeZone>? zoneOf = null,
-        IWriterObserver? observer = null,
-        SqliteExtension? extension = null
+        SqliteExtension? extension = null,
+        bool isUnconverted = false
     )
     {
         string root = TestDatabase.NewRoot();
-        ReplicationMode replication = TestReplication.Mode;
         var machines = new Dictionary<string, SqliteStateMachine>(StringComparer.Ordinal);
         try
         {
@@ -490,10 +488,9 @@ public sealed class ClusterTests
                             Inline = true,
                             Time = world.Clock(new SkewedTime(world.World.Time, world.Skews.GetValueOrDefault(name))),
                             Rules = rules ?? RuleSets.Newest,
-                            StatementRules = replication == ReplicationMode.Statements ? RuleSets.Seventh : null,
-                            HoldsConversion = true,
+                            StatementRules = isUnconverted ? RuleSets.Seventh : null,
+                            HoldsConversion = isUnconverted,
                             TimeZone = zoneOf?.Invoke(name),
-                            Observer = observer,
                             Extensions = extension is null ? [] : [extension],
                         }
                     );

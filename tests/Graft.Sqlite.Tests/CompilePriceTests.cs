@@ -11,7 +11,6 @@ namespace Graft.Sqlite.Tests;
 /// The work is measured by the number of authorizer calls and the length of the bytecode. <c>GRAFT_PRICES=100000 ./test
 /// --filter-class '*CompilePriceTests'</c> generates that many statements.
 /// </remarks>
-[Trait(TestReplication.Trait, TestReplication.None)]
 [Trait("Tier", "All")]
 public sealed unsafe class CompilePriceTests : IDisposable
 {

@@ -241,17 +241,20 @@ public sealed class CostTests
     {
         byte[] blob = new byte[900_000];
         Array.Fill(blob, (byte)7);
-        string[] answers = await Agreement.OfAsync([
-            TestDatabase.Request("CREATE TABLE t(id INTEGER PRIMARY KEY, a, b, n DEFAULT 0)"),
-            TestDatabase.Request(
-                "INSERT INTO t(a, b) VALUES (?, ?)",
-                SqlValue.FromBlob(blob),
-                SqlValue.FromText("one")
-            ),
-            TestDatabase.Request("UPDATE t SET b=?", SqlValue.FromBlob(blob)),
-            TestDatabase.Request("INSERT INTO t(a) VALUES ('small'); UPDATE t SET n=n+1"),
-            TestDatabase.Request("SELECT id, length(a), length(b), n FROM t"),
-        ]);
+        string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Effects,
+            [
+                TestDatabase.Request("CREATE TABLE t(id INTEGER PRIMARY KEY, a, b, n DEFAULT 0)"),
+                TestDatabase.Request(
+                    "INSERT INTO t(a, b) VALUES (?, ?)",
+                    SqlValue.FromBlob(blob),
+                    SqlValue.FromText("one")
+                ),
+                TestDatabase.Request("UPDATE t SET b=?", SqlValue.FromBlob(blob)),
+                TestDatabase.Request("INSERT INTO t(a) VALUES ('small'); UPDATE t SET n=n+1"),
+                TestDatabase.Request("SELECT id, length(a), length(b), n FROM t"),
+            ]
+        );
         Assert.Equal("1|900000|900000|1\n2|5|NULL|1", answers[^1]);
     }
 

@@ -12,13 +12,13 @@ public sealed class DeferralRollbackTests
     private const string Count = "SELECT count(*) FROM child";
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task No_node_stores_an_orphan_after_a_request_that_exceeded_its_budget()
     {
         const string Endless =
             "WITH n(i) AS (SELECT 2 UNION ALL SELECT i + 1 FROM n) INSERT INTO parent SELECT i FROM n";
 
         string[] results = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             [
                 TestDatabase.Request(Schema),
                 new([new("BEGIN"), new(Defer), Insert(1), new(Endless)]) { StepBudget = 100_000 },

@@ -25,7 +25,6 @@ public sealed class EffectsOnlySqlTests
     [Theory]
     [Trait("Tier", "All")]
     [MemberData(nameof(Statements))]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task The_statement_works_under_effects_replication(string sql)
     {
         await using TestDatabase database = await TemporaryObjectTests.OpenAsync();
@@ -38,10 +37,9 @@ public sealed class EffectsOnlySqlTests
     [Theory]
     [Trait("Tier", "All")]
     [MemberData(nameof(Statements))]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Under_statement_replication_the_error_names_the_switch(string sql)
     {
-        await using TestDatabase database = await TemporaryObjectTests.OpenAsync();
+        await using TestDatabase database = await TemporaryObjectTests.OpenAsync(ReplicationMode.Statements);
         UInt128 before = await database.DigestAsync();
 
         string? error = (await database.ExecuteAsync(sql)).FirstFailure?.Message;
@@ -51,10 +49,9 @@ public sealed class EffectsOnlySqlTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Under_statement_replication_a_rebuild_without_its_copy_loses_no_rows()
     {
-        await using TestDatabase database = await TemporaryObjectTests.OpenAsync();
+        await using TestDatabase database = await TemporaryObjectTests.OpenAsync(ReplicationMode.Statements);
 
         SqlAnswer[] answers = await database.ExecuteAsync(
             TemporaryObjectTests.Request(TemporaryObjectTests.Rebuild("name"))
@@ -65,7 +62,6 @@ public sealed class EffectsOnlySqlTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task Math_functions_work_in_every_part_of_a_schema()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();

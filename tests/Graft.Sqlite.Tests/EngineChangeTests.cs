@@ -7,7 +7,7 @@ namespace Graft.Sqlite.Tests;
 /// Tests engine changes on a single node. Changing a setting yields a new engine just as changing the library does, and
 /// works on any host.
 /// </summary>
-public sealed class EngineChangeTests
+public class EngineChangeTests : BothModesTests
 {
     private const string OfTheSystem = "libsqlite3.so.0";
 
@@ -15,12 +15,12 @@ public sealed class EngineChangeTests
 
     private static Fingerprint Unknown => new("0123456789abcdef0123456789abcdef", "SQLite 9.9.9");
 
-    private static Engine WithoutForeignKeys => new(SqliteLibrary.Load(null), foreignKeys: false, RuleSets.Newest);
+    private Engine WithoutForeignKeys => new(SqliteLibrary.Load(null), foreignKeys: false, Newest);
 
     [Fact]
     public async Task A_new_engine_takes_effect_at_its_entry_and_survives_a_restart()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(p REFERENCES p)");
         Assert.NotNull((await database.ExecuteAsync("INSERT INTO t VALUES (1)")).FirstFailure);
 
@@ -36,7 +36,7 @@ public sealed class EngineChangeTests
     [Fact]
     public async Task A_restored_snapshot_uses_the_engine_it_was_taken_with()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE t(p REFERENCES p)");
         byte[] earlier = await database.ImageAsync();
         await ChangeAsync(database, WithoutForeignKeys.Fingerprint);
@@ -51,7 +51,7 @@ public sealed class EngineChangeTests
     [Fact]
     public async Task An_engine_change_requires_an_offer_and_the_current_fingerprint()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
 
         SqlAnswer unasked = await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, Unknown));
         Assert.Contains(
@@ -69,10 +69,9 @@ public sealed class EngineChangeTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_node_without_the_new_engine_halts_before_the_change_and_can_reopen()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(a)");
 
         SqliteLibraryException halted = await Assert.ThrowsAsync<SqliteLibraryException>(() =>
@@ -96,13 +95,13 @@ public sealed class EngineChangeTests
     {
         var disk = new SimulatedDisk(new SeededRandom(seed));
         Fingerprint next = (
-            isOfRules ? new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest) : WithoutForeignKeys
+            isOfRules ? new Engine(SqliteLibrary.Load(null), foreignKeys: true, Newest) : WithoutForeignKeys
         ).Fingerprint;
-        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
             options with
             {
                 Disk = disk,
-                Rules = isOfRules ? RuleSets.First : RuleSets.Newest,
+                Rules = isOfRules ? RuleSets.First : Newest,
             }
         );
         await database.ExecuteAsync(
@@ -127,7 +126,12 @@ public sealed class EngineChangeTests
         foreach (SimulatedDisk left in losses)
         {
             left.Crash(CrashMode.Drawn);
-            await using TestDatabase again = await TestDatabase.OpenAsync(options => options with { Disk = left });
+            await using TestDatabase again = await TestDatabase.OpenAsync(Mode, options =>
+                options with
+                {
+                    Disk = left,
+                }
+            );
             Assert.Equal(digest, await again.DigestAsync());
             found.Add(again.InForce);
             if (again.InForce == before)
@@ -156,6 +160,7 @@ public sealed class EngineChangeTests
         Engine other = OtherLibrary();
         string root = TestDatabase.NewRoot();
         await using TestDatabase database = await TestDatabase.OpenAsync(
+            Mode,
             static options => options with { Inline = false },
             root: root
         );
@@ -193,7 +198,7 @@ public sealed class EngineChangeTests
     public async Task A_saved_library_works_with_an_older_rule_set_than_it_was_saved_for()
     {
         string version = OtherLibrary().Library.Version;
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Inline = false,
@@ -205,7 +210,7 @@ public sealed class EngineChangeTests
         string inForce = database.InForce;
         string engines = Path.Combine(Path.GetDirectoryName(database.Directory)!, "engines");
         File.Delete(Path.Combine(engines, $"{inForce}.library"));
-        await database.ReopenAsync(static options => options with { Rules = RuleSets.Newest });
+        await database.ReopenAsync(options => options with { Rules = Newest });
         Assert.False(File.Exists(Path.Combine(engines, $"{inForce}.library")));
 
         await database.ReopenAsync(static options => options with { Library = null });
@@ -222,7 +227,7 @@ public sealed class EngineChangeTests
     {
         Engine other = OtherLibrary();
         Assert.SkipUnless(other.Library.VersionNumber < 3_043_000, $"{OfTheSystem} knows octet_length().");
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Inline = false,
@@ -248,11 +253,11 @@ public sealed class EngineChangeTests
         return await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, next));
     }
 
-    private static Engine OtherLibrary()
+    private Engine OtherLibrary()
     {
         try
         {
-            return new Engine(SqliteLibrary.Load(OfTheSystem), foreignKeys: true, RuleSets.Newest);
+            return new Engine(SqliteLibrary.Load(OfTheSystem), foreignKeys: true, Newest);
         }
         catch (SqliteLibraryException)
         {

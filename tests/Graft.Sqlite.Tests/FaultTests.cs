@@ -45,7 +45,6 @@ public sealed class FaultTests
     [InlineData(ResultCode.Full)]
     [InlineData(ResultCode.CannotOpen)]
     [InlineData(ResultCode.NoMemory)]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_failed_disk_call_yields_no_result_and_loses_no_commit(int code)
     {
         (List<string> sound, List<UInt128> digests, int calls) = await SoundAsync();
@@ -60,7 +59,6 @@ public sealed class FaultTests
     /// </summary>
     [Fact]
     [Trait("Tier", "All")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task An_entry_stops_at_a_failed_disk_call_and_takes_effect_once_after_a_restart()
     {
         const int LargeTablePages = 100;
@@ -72,7 +70,12 @@ public sealed class FaultTests
                 + "INSERT INTO log VALUES (2); SELECT count(*) FROM large"
         );
         var disk = new SimulatedDisk(new SeededRandom(1));
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
+            options with
+            {
+                Disk = disk,
+            }
+        );
         await database.ExecuteAsync(
             "CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES (1); CREATE TABLE log(n); CREATE TABLE large(x); "
                 + "CREATE VIRTUAL TABLE f USING fts4(x); CREATE VIRTUAL TABLE g USING fts3(x); "
@@ -97,10 +100,9 @@ public sealed class FaultTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_write_to_a_full_disk_waits_for_space_without_failing()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         bool isFull = true;
         int asked = 0;
@@ -135,7 +137,6 @@ public sealed class FaultTests
     [InlineData("another SQLite")]
     [InlineData("a loaded database")]
     [InlineData("a snapshot")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Replacing_the_state_on_a_full_disk_waits_for_space(string what)
     {
         var disk = new SimulatedDisk(new SeededRandom(1));
@@ -146,7 +147,7 @@ public sealed class FaultTests
             return true;
         }
 
-        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
             options with
             {
                 Disk = disk,
@@ -166,12 +167,14 @@ public sealed class FaultTests
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_backup_on_a_full_disk_fails_and_leaves_no_files(bool isText)
+    [InlineData(ReplicationMode.Effects, false)]
+    [InlineData(ReplicationMode.Statements, false)]
+    [InlineData(ReplicationMode.Effects, true)]
+    [InlineData(ReplicationMode.Statements, true)]
+    public async Task A_backup_on_a_full_disk_fails_and_leaves_no_files(ReplicationMode mode, bool isText)
     {
         var disk = new SimulatedDisk(new SeededRandom(1));
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        await using TestDatabase database = await TestDatabase.OpenAsync(mode, options => options with { Disk = disk });
         await database.ExecuteAsync($"CREATE TABLE t(a); {Many} INSERT INTO t SELECT hex(randomblob(1000)) FROM n");
         IReadOnlyList<string> files = disk.ListFiles("");
         disk.QuotaBytes = disk.UsedBytes + (200 << 10);
@@ -190,10 +193,9 @@ public sealed class FaultTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_failed_fsync_is_not_retried_and_the_state_is_discarded()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         int flushes = 0;
         database.Machine.WriterFiles.InjectFault = (call, _) =>
@@ -218,13 +220,12 @@ public sealed class FaultTests
 
     [Fact]
     [Trait("Tier", "All")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_read_failure_in_a_full_text_index_is_not_returned_as_a_sql_error()
     {
         int failed = 0;
         for (int fails = 0; fails < 12; fails++)
         {
-            await using TestDatabase database = await TestDatabase.OpenAsync();
+            await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
             await database.ExecuteAsync(
                 $"CREATE VIRTUAL TABLE f USING fts4(x); {Many} INSERT INTO f SELECT hex(randomblob(30)) FROM n"
             );
@@ -295,7 +296,7 @@ public sealed class FaultTests
 
         if (what == "another SQLite")
         {
-            Fingerprint next = new Engine(SqliteLibrary.Load(null), foreignKeys: false, RuleSets.Newest).Fingerprint;
+            Fingerprint next = new Engine(SqliteLibrary.Load(null), foreignKeys: false, RuleSets.Seventh).Fingerprint;
             await database.AgreeAsync(SqlCommandCodec.EncodeOffer(new NodeId(1), next));
             return async () =>
                 Assert.Null((await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, next))).Refusal);
@@ -322,7 +323,7 @@ public sealed class FaultTests
 
     private static async Task<(List<string> Answers, List<UInt128> Digests, int Calls)> SoundAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         var digests = new List<UInt128> { await database.DigestAsync() };
         var answers = new List<string>();
         int calls = 0;
@@ -341,7 +342,7 @@ public sealed class FaultTests
 
     private static async Task FailAsync(int fails, int code, List<string> sound, List<UInt128> digests)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         var answers = new List<string>();
         int calls = 0;
         int committed = 0;

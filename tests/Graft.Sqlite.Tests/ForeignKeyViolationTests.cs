@@ -206,7 +206,6 @@ public sealed class ForeignKeyViolationTests
     [Theory]
     [InlineData("CREATE TABLE IF NOT EXISTS other(a)")]
     [InlineData("CREATE TEMP TABLE ids(a); INSERT INTO ids VALUES (1); DROP TABLE ids")]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task A_statement_that_leaves_the_main_schema_unchanged_causes_no_check_of_other_rows(string sql)
     {
         string write = $"PRAGMA foreign_keys=OFF; {sql}; INSERT INTO other(parent) VALUES (1)";
@@ -224,7 +223,6 @@ public sealed class ForeignKeyViolationTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public void A_violation_by_a_temporary_trigger_is_found_after_the_trigger_was_dropped() =>
         StateClient.Play(
             "CREATE TABLE tag(id INTEGER PRIMARY KEY, name UNIQUE); CREATE TABLE post(tag REFERENCES tag); "

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Graft.Sqlite.Tests;
 
-public sealed class FullDiskTests
+public class FullDiskTests : BothModesTests
 {
     private const long Mebi = 1 << 20;
 
@@ -25,7 +25,7 @@ public sealed class FullDiskTests
     public async Task On_a_full_disk_rows_can_be_deleted_and_their_space_is_reused()
     {
         long free = 1000 * Mebi;
-        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
             options with
             {
                 FreeBytes = () => free,
@@ -74,7 +74,7 @@ public sealed class FullDiskTests
     public async Task A_backup_leaves_room_for_writes()
     {
         long free = 1000 * Mebi;
-        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
             options with
             {
                 FreeBytes = () => free,

@@ -10,7 +10,6 @@ namespace Graft.Sqlite.Tests;
 /// <c>GRAFT_DUMPS=10000 ./test --filter-class '*GeneratedDumpTests'</c> generates ten thousand databases. A failure
 /// reports its seed.
 /// </remarks>
-[Trait(TestReplication.Trait, TestReplication.None)]
 public sealed class GeneratedDumpTests : IDisposable
 {
     // Names that look like shadow tables, SQL keywords, and characters that terminate identifiers, strings or

@@ -11,7 +11,7 @@ namespace Graft.Sqlite.Tests;
 /// <c>GRAFT_SQL_SEED=N</c> starts at seed N. A failure reports its seed and a minimized script.
 /// </remarks>
 [Trait("Tier", "All")]
-public sealed class GeneratedScriptTests
+public class GeneratedScriptTests : BothModesTests
 {
     private const ulong Block = 1_000_000;
 
@@ -58,7 +58,7 @@ public sealed class GeneratedScriptTests
             ? ulong.Parse(text, CultureInfo.InvariantCulture)
             : otherwise;
 
-    private static async Task CheckAsync(ulong seed)
+    private async Task CheckAsync(ulong seed)
     {
         SqlRequest[] script = new ScriptDraws(new SeededRandom(seed)).Script();
         if (await FailureAsync(script, seed) is not { } failure || await DiffersInTotalsOnlyAsync(script, seed))
@@ -76,7 +76,7 @@ public sealed class GeneratedScriptTests
 
     // Minimizes a failing script by removing requests, then statements, until nothing more can be removed. Split points
     // depend on the script's length, so removing an unrelated request can hide the failure; the next round retries it.
-    private static async Task<SqlRequest[]> LeastAsync(SqlRequest[] script, ulong seed)
+    private async Task<SqlRequest[]> LeastAsync(SqlRequest[] script, ulong seed)
     {
         for (bool goesOn = true; goesOn; )
         {
@@ -111,7 +111,7 @@ public sealed class GeneratedScriptTests
     // SQLite counts a full-text index's internal writes, at times that depend on savepoints. docs/internals/sqlite.md
     // (D5) lists where total_changes() and changes() still differ. The index's writes at the end of a transaction also
     // affect SQLite's changes(), but not Graft's. The nodes agree with each other in all cases.
-    private static async Task<bool> DiffersInTotalsOnlyAsync(SqlRequest[] script, ulong seed)
+    private async Task<bool> DiffersInTotalsOnlyAsync(SqlRequest[] script, ulong seed)
     {
         SqlRequest[] without =
         [
@@ -143,12 +143,12 @@ public sealed class GeneratedScriptTests
             : sql;
     }
 
-    private static async Task<string?> FailureAsync(SqlRequest[] script, ulong seed, bool likePlain = true)
+    private async Task<string?> FailureAsync(SqlRequest[] script, ulong seed, bool likePlain = true)
     {
 #pragma warning disable CA1031 // Any exception counts as a failure to minimize.
         try
         {
-            await Agreement.OfAsync(script, seed, likePlain);
+            await Agreement.OfAsync(Mode, script, seed, likePlain);
             return null;
         }
         catch (Exception failure) when (failure is not OperationCanceledException)

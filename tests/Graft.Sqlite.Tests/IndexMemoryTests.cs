@@ -6,7 +6,7 @@ namespace Graft.Sqlite.Tests;
 /// Tests a full-text index's per-connection state. Another node may have a new connection, or one that has seen
 /// different rollbacks.
 /// </summary>
-public sealed class IndexMemoryTests
+public class IndexMemoryTests : BothModesTests
 {
     private const string Make =
         "CREATE VIRTUAL TABLE f USING fts5(a); CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES (1)";
@@ -32,7 +32,7 @@ public sealed class IndexMemoryTests
                 ),
             ];
 
-            await Agreement.OfAsync(script, seed, likePlain: false);
+            await Agreement.OfAsync(Mode, script, seed, likePlain: false);
         }
     }
 }

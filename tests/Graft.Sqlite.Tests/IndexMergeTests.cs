@@ -60,7 +60,12 @@ public sealed class IndexMergeTests
             {
                 for (ulong seed = 1; seed <= TestTier.Size(quick: 1UL, all: 1UL, soak: 3UL); seed++)
                 {
-                    await Agreement.OfAsync(ScriptOf(module, texts, isOne), seed, likePlain: false);
+                    await Agreement.OfAsync(
+                        ReplicationMode.Effects,
+                        ScriptOf(module, texts, isOne),
+                        seed,
+                        likePlain: false
+                    );
                 }
             }
         }
@@ -72,7 +77,7 @@ public sealed class IndexMergeTests
     {
         foreach (SqlRules rules in RuleSets.All)
         {
-            await AssertBatchingHasNoEffectAsync(rules, ScriptOf("fts3", texts, isOne: false));
+            await AssertBatchingHasNoEffectAsync(ReplicationMode.Effects, rules, ScriptOf("fts3", texts, isOne: false));
         }
     }
 
@@ -80,7 +85,6 @@ public sealed class IndexMergeTests
     [InlineData("fts3")]
     [InlineData("fts4")]
     [InlineData("fts5")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Random_index_writes_and_alterations_do_not_depend_on_batching(string module)
     {
         string[] statements =
@@ -105,12 +109,17 @@ public sealed class IndexMergeTests
         var random = new Random(1);
         string draw(int number) =>
             $"BEGIN; {string.Join("; ", random.GetItems(statements, 1 + (number % 5)))}; {Record}; COMMIT";
-        foreach (SqlRules rules in RuleSets.All)
+        foreach (SqlRules rules in TestDatabase.StatementRuleSets)
         {
             foreach (bool isInteractive in new[] { false, true })
             {
                 string[] texts = ["CREATE VIRTUAL TABLE g USING fts3(a)", .. Enumerable.Range(0, 40).Select(draw)];
-                await AssertBatchingHasNoEffectAsync(rules, ScriptOf(module, texts, isOne: false), isInteractive);
+                await AssertBatchingHasNoEffectAsync(
+                    ReplicationMode.Statements,
+                    rules,
+                    ScriptOf(module, texts, isOne: false),
+                    isInteractive
+                );
             }
         }
     }
@@ -124,7 +133,7 @@ public sealed class IndexMergeTests
         foreach (SqlRules rules in RuleSets.All)
         {
             SqlRequest[] script = ScriptOf(module, [earlier, $"BEGIN; {sql}; {Record}; COMMIT"], isOne: false);
-            await AssertBatchingHasNoEffectAsync(rules, script, isInteractive: true);
+            await AssertBatchingHasNoEffectAsync(ReplicationMode.Effects, rules, script, isInteractive: true);
         }
     }
 
@@ -154,7 +163,11 @@ public sealed class IndexMergeTests
     [InlineData("fts3")]
     [InlineData("fts4")]
     public Task Changes_after_an_index_write_and_alter_table_matches_sqlite(string module) =>
-        Agreement.OfAsync(ScriptOf(module, [$"{Insert}; {Add}; SELECT changes()"], isOne: false), seed: 1);
+        Agreement.OfAsync(
+            ReplicationMode.Effects,
+            ScriptOf(module, [$"{Insert}; {Add}; SELECT changes()"], isOne: false),
+            seed: 1
+        );
 
     [Fact]
     public async Task A_rejected_automerge_setting_has_no_effect()
@@ -198,13 +211,19 @@ public sealed class IndexMergeTests
     }
 
     private static async Task AssertBatchingHasNoEffectAsync(
+        ReplicationMode mode,
         SqlRules rules,
         SqlRequest[] script,
         bool isInteractive = false
     )
     {
-        await using TestDatabase each = await TestDatabase.OpenAsync(options => options with { Rules = rules });
-        await using TestDatabase together = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+        await using TestDatabase each = await TestDatabase.OpenAsync(mode, options => options with { Rules = rules });
+        await using TestDatabase together = await TestDatabase.OpenAsync(mode, options =>
+            options with
+            {
+                Rules = rules,
+            }
+        );
         var commands = new List<ReadOnlyMemory<byte>>();
         var expected = new List<string>();
         foreach (SqlRequest request in script)

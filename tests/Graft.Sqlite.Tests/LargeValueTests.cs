@@ -6,7 +6,7 @@ namespace Graft.Sqlite.Tests;
 /// <summary>
 /// Tests values larger than the maximum log entry, such as photos and documents, and chunked requests.
 /// </summary>
-public sealed class LargeValueTests
+public class LargeValueTests : BothModesTests
 {
     private const int Mebibyte = 1 << 20;
 
@@ -20,7 +20,7 @@ public sealed class LargeValueTests
     [Trait("Tier", "All")]
     public async Task A_value_of_many_megabytes_is_written_changed_and_read()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync(
             "CREATE TABLE photo(id INTEGER PRIMARY KEY, name TEXT, taken TEXT DEFAULT CURRENT_TIMESTAMP, data "
                 + "BLOB); CREATE INDEX names ON photo(name)"
@@ -51,7 +51,7 @@ public sealed class LargeValueTests
     [Trait("Tier", "All")]
     public async Task A_statement_may_have_many_megabytes()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE photo(data BLOB)");
         string sql = $"INSERT INTO photo VALUES (X'{Convert.ToHexString(Photo.AsSpan(0, 5 * Mebibyte))}')";
 
@@ -66,7 +66,7 @@ public sealed class LargeValueTests
     [InlineData("fts5")]
     public async Task An_index_with_a_long_text_passes_the_integrity_check(string module)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync($"CREATE VIRTUAL TABLE f USING {module}(a)");
         await database.ExecuteAsync("INSERT INTO f(a) VALUES (replace(hex(zeroblob(20000)), '00', 'word '))");
 
@@ -83,7 +83,7 @@ public sealed class LargeValueTests
     [InlineData("INSERT INTO f(f, rowid, a) VALUES ('delete', 0, 'a')", "error 267: database disk image is malformed")]
     public async Task A_failed_statement_does_not_raise_the_cost_of_later_ones(string fails, string error)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE VIRTUAL TABLE f USING fts5(a, content=''); CREATE TABLE t(a)");
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
 
@@ -97,7 +97,7 @@ public sealed class LargeValueTests
     [Fact]
     public async Task A_request_continues_after_an_index_rejects_a_command()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE VIRTUAL TABLE f USING fts5(a, content=''); CREATE TABLE t(a)");
 
         SqlAnswer answer = await database.ExecuteItemsAsync(
@@ -115,7 +115,7 @@ public sealed class LargeValueTests
     [Fact]
     public async Task An_index_keeps_a_long_word()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE VIRTUAL TABLE f USING fts5(a); CREATE TABLE t(a)");
 
         SqlAnswer answer = await database.ExecuteAsync(
@@ -139,7 +139,7 @@ public sealed class LargeValueTests
         const string Rows =
             "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20000) "
             + "INSERT INTO t(b) SELECT 'the common words of row ' || i || ' are always the same here' FROM n";
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE VIRTUAL TABLE f USING fts4(a); CREATE TABLE t(id INTEGER PRIMARY KEY, b)");
         await database.ExecuteAsync(Rows);
 
@@ -160,7 +160,12 @@ public sealed class LargeValueTests
     public async Task A_trigger_corrupts_only_a_large_index_under_old_rules(int number, bool isSmall, string verdict)
     {
         SqlRules rules = RuleSets.All[number - 1];
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
+            options with
+            {
+                Rules = rules,
+            }
+        );
         await database.ExecuteAsync(isSmall ? ScriptDraws.SchemaWithSmallFts4 : ScriptDraws.Schema);
 
         // The index writes its buffered terms when REINDEX starts, under that statement's value limit.
@@ -178,7 +183,7 @@ public sealed class LargeValueTests
     [Trait("Tier", "All")]
     public async Task Chunked_requests_can_interleave_with_each_other_and_with_a_load()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a, b)");
         byte[][] commands =
         [
@@ -245,7 +250,7 @@ public sealed class LargeValueTests
     [Fact]
     public async Task A_request_without_one_of_its_parts_isnt_run()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         byte[] command = SqlWire.Encode(
             TestDatabase.Request("SELECT ?", SqlValue.FromBlob(Photo.AsMemory(0, Mebibyte)))
         );
@@ -275,7 +280,7 @@ public sealed class LargeValueTests
     [Fact]
     public async Task A_request_that_was_only_announced_takes_no_memory()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await ApplyAsync(database, CommandParts.EncodeBegin(CommandParts.BytesMax));
         byte[] end = CommandParts.EncodeEnd(new LogIndex(database.Index));
         long before = GC.GetAllocatedBytesForCurrentThread();
@@ -289,7 +294,7 @@ public sealed class LargeValueTests
     [Fact]
     public async Task A_request_in_parts_has_no_more_rights_than_its_sender()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         byte[] command = SqlWire.Encode(
             TestDatabase.Request("INSERT INTO t VALUES (?)", SqlValue.FromBlob(Photo.AsMemory(0, Mebibyte)))
@@ -310,7 +315,7 @@ public sealed class LargeValueTests
     [Fact]
     public async Task Rule_set_1_rejects_chunked_requests()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Rules = RuleSets.First,

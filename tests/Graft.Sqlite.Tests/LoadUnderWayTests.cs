@@ -3,20 +3,12 @@ using Graft.Simulation.Disks;
 
 namespace Graft.Sqlite.Tests;
 
-/// <summary>A load in progress neither halts nor stalls a node.</summary>
+/// <summary>A load in progress does not halt a node.</summary>
 public sealed class LoadUnderWayTests
 {
     private const string Many =
         "CREATE TABLE many(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 2000) "
         + "INSERT INTO many SELECT hex(zeroblob(40)) FROM n";
-
-    // The integrity check computes this column for every row. The rows are inserted first so that the setup does not
-    // compute it too.
-    private const string Slow =
-        "CREATE TABLE slow(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 20000) "
-        + "INSERT INTO slow SELECT i FROM n;"
-        + "PRAGMA writable_schema=ON; UPDATE sqlite_master SET sql="
-        + "'CREATE TABLE slow(a, b AS (length(hex(zeroblob(20000000+a)))) NOT NULL)' WHERE name='slow'";
 
     /// <summary>
     /// The last entry of a load writes the database several times: assembled from chunks, converted to Graft's page
@@ -26,7 +18,6 @@ public sealed class LoadUnderWayTests
     [Trait("Tier", "All")]
     [InlineData("PRAGMA page_size=1024")]
     [InlineData("PRAGMA page_size=4096")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_load_waits_for_space_at_any_point_where_the_disk_fills_up(string pages)
     {
         byte[] bytes = LoadedDatabaseTests.Make($"{pages}; {Many}");
@@ -48,27 +39,6 @@ public sealed class LoadUnderWayTests
         Assert.InRange(waits, (bytes.Length >> 15) + 2, 100);
     }
 
-    /// <summary>The integrity check of a superseded load is not awaited. It would take minutes here.</summary>
-    [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
-    public async Task The_check_of_a_superseded_load_does_not_block_the_next_load()
-    {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
-            options with
-            {
-                Inline = false,
-            }
-        );
-        await SnapshotTests.SendAsync(database, LoadedDatabaseTests.Make(Slow));
-        Assert.True(database.Machine.IsPreparingLoad);
-
-        byte[] other = LoadedDatabaseTests.Make("PRAGMA page_size=4096");
-        Assert.Null((await SnapshotTests.LoadAsync(database, other)).Refusal);
-
-        Assert.Equal(LoadedDatabaseTests.Kept, await database.RowsAsync(LoadedDatabaseTests.Rows));
-        Assert.Empty(Directory.GetFiles(database.Directory, "image-*"));
-    }
-
     // Returns whether the load had to wait for disk space.
     private static async Task<bool> LoadAsync(byte[] bytes, int room)
     {
@@ -80,7 +50,7 @@ public sealed class LoadUnderWayTests
             return hasWaited = true;
         }
 
-        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
             options with
             {
                 Disk = disk,

@@ -4,7 +4,7 @@ namespace Graft.Sqlite.Tests;
 /// Loading an external database preserves its rows and their rowids, which other tables and full-text indexes
 /// reference.
 /// </summary>
-public sealed class LoadedDatabaseTests
+public class LoadedDatabaseTests : BothModesTests
 {
     /// <summary>Selects the rowids, a row referenced by rowid, and a full-text match.</summary>
     internal const string Rows =
@@ -30,7 +30,12 @@ public sealed class LoadedDatabaseTests
     public async Task A_different_page_format_keeps_the_rowids(string pages, string? library = null)
     {
         SkipWithout(library);
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Library = library });
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
+            options with
+            {
+                Library = library,
+            }
+        );
 
         Assert.Null((await SnapshotTests.LoadAsync(database, Make(pages))).Refusal);
 
@@ -50,8 +55,8 @@ public sealed class LoadedDatabaseTests
         const string Analyzed =
             "CREATE TABLE t(a); PRAGMA writable_schema=ON; CREATE TABLE sqlite_stat4(tbl, idx, neq, nlt, ndlt, "
             + "sample); INSERT INTO sqlite_stat4 VALUES ('t', 'i', '1', '0', '0', x'00')";
-        await using TestDatabase database = await TestDatabase.OpenAsync();
-        await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
+        await using TestDatabase first = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Rules = RuleSets.First,
@@ -80,7 +85,7 @@ public sealed class LoadedDatabaseTests
     public async Task A_database_whose_encoding_SQLite_doesnt_know_is_refused()
     {
         const int EncodingAt = 59;
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         byte[] file = Make("PRAGMA page_size=4096");
         file[EncodingAt] = 4;
 
@@ -96,7 +101,7 @@ public sealed class LoadedDatabaseTests
     [Fact]
     public async Task Rule_set_1_renumbers_rows()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Rules = RuleSets.First,
@@ -111,7 +116,7 @@ public sealed class LoadedDatabaseTests
     [Fact]
     public async Task Conversion_skips_compatible_files_and_rejects_corrupt_ones()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         foreach (byte[] file in new[] { Make("PRAGMA page_size=4096"), [], "SELECT 1"u8.ToArray() })
         {
             using var source = new MemoryStream(file);
@@ -153,7 +158,12 @@ public sealed class LoadedDatabaseTests
     {
         SkipWithout(library);
         string path = $"{TestDatabase.NewRoot()}.db";
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Library = library });
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
+            options with
+            {
+                Library = library,
+            }
+        );
         try
         {
             DatabaseFile.Make(path, $"{pages}; CREATE TABLE t(a); INSERT INTO t VALUES (1); {last}");
@@ -241,7 +251,7 @@ public sealed class LoadedDatabaseTests
     [Fact]
     public async Task Rule_set_2_accepts_a_corrupt_freelist_hidden_by_a_view()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Rules = RuleSets.Second,
@@ -265,11 +275,11 @@ public sealed class LoadedDatabaseTests
     [Fact]
     public async Task ABackupWithoutFreePagesKeepsRowIdsAsync()
     {
-        await using TestDatabase first = await TestDatabase.OpenAsync();
+        await using TestDatabase first = await TestDatabase.OpenAsync(Mode);
         await first.ExecuteAsync(Notes);
         using var backup = new MemoryStream();
         await first.Machine.BackupAsync(backup, vacuum: true, TestContext.Current.CancellationToken);
-        await using TestDatabase second = await TestDatabase.OpenAsync();
+        await using TestDatabase second = await TestDatabase.OpenAsync(Mode);
 
         Assert.Null((await SnapshotTests.LoadAsync(second, backup.ToArray())).Refusal);
 

@@ -23,10 +23,9 @@ public sealed class NewerLibraryTests
     [InlineData("pow(2, 0.5)")]
     [InlineData("log(2, 10)")]
     [InlineData("sin(1)")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Platform_dependent_math_is_allowed_only_in_queries(string expression)
     {
-        await using TestDatabase database = await OpenAsync();
+        await using TestDatabase database = await OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(x)");
 
         Assert.Equal(
@@ -62,7 +61,7 @@ public sealed class NewerLibraryTests
         Assert.Equal("'ok'", await database.RowsAsync("PRAGMA integrity_check"));
     }
 
-    private static async Task<TestDatabase> OpenAsync()
+    private static async Task<TestDatabase> OpenAsync(ReplicationMode mode = ReplicationMode.Effects)
     {
         try
         {
@@ -76,6 +75,6 @@ public sealed class NewerLibraryTests
             Assert.Skip($"This machine has no {OfTheSystem}.");
         }
 
-        return await TestDatabase.OpenAsync(static options => options with { Library = OfTheSystem });
+        return await TestDatabase.OpenAsync(mode, static options => options with { Library = OfTheSystem });
     }
 }

@@ -2,7 +2,7 @@ using Graft.Tests.Support;
 
 namespace Graft.Sqlite.Tests;
 
-public sealed class NodeMemoryTests
+public class NodeMemoryTests : BothModesTests
 {
     private const string Shortage = "needs more memory";
     private const string Schema = "CREATE TABLE t(a); CREATE TABLE d(n); INSERT INTO d VALUES (500000)";
@@ -71,7 +71,7 @@ public sealed class NodeMemoryTests
     public async Task A_budget_affects_neither_other_nodes_nor_the_shared_library()
     {
         await using TestDatabase limited = await OpenAsync();
-        await using TestDatabase other = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase other = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 MemoryBytes = 1 << 30,
@@ -254,7 +254,7 @@ public sealed class NodeMemoryTests
 
     private async Task<TestDatabase> OpenAsync()
     {
-        TestDatabase database = await TestDatabase.OpenAsync(options => options with { Memory = _memory });
+        TestDatabase database = await TestDatabase.OpenAsync(Mode, options => options with { Memory = _memory });
         Assert.Null((await database.ExecuteAsync(Schema)).FirstFailure);
         return database;
     }

@@ -2,7 +2,6 @@ using System.Text;
 
 namespace Graft.Sqlite.Tests;
 
-[Trait(TestReplication.Trait, TestReplication.None)]
 public sealed class ParameterBinderTests : IDisposable
 {
     private readonly SqliteConnection _connection = SqliteConnection.Open(

@@ -9,7 +9,7 @@ namespace Graft.Sqlite.Tests;
 /// commit, and replaying the log must restore the rest.
 /// </summary>
 /// <remarks>See docs/internals/statement-replication.md, J2.</remarks>
-public sealed class PowerLossTests
+public class PowerLossTests : BothModesTests
 {
     private const string Many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 60) ";
     private const int BatchesMax = 14;
@@ -39,7 +39,7 @@ public sealed class PowerLossTests
         foreach (Remains left in losses)
         {
             left.Disk.Crash(CrashMode.Drawn);
-            await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
                 options with
                 {
                     Disk = left.Disk,
@@ -60,15 +60,13 @@ public sealed class PowerLossTests
         }
     }
 
-    private static async Task<(
-        List<SqlRequest> Log,
-        Dictionary<ulong, UInt128> Digests,
-        List<Remains> Losses
-    )> HistoryAsync(SeededRandom random)
+    private async Task<(List<SqlRequest> Log, Dictionary<ulong, UInt128> Digests, List<Remains> Losses)> HistoryAsync(
+        SeededRandom random
+    )
     {
         // The WAL limit is small enough to force frequent checkpoints.
         var disk = new SimulatedDisk(random);
-        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
             options with
             {
                 WalBytesMax = 100_000,

@@ -8,7 +8,6 @@ namespace Graft.Sqlite.Tests;
 /// <summary>
 /// Results and step counts depend only on the database and the entry, not on what a process has done before.
 /// </summary>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class ProcessStateTests
 {
     private const string Documents =
@@ -102,7 +101,7 @@ public sealed class ProcessStateTests
             foreach (string history in Histories.Keys)
             {
                 cases.Add(history, RuleSets.Third.Number);
-                cases.Add(history, RuleSets.Newest.Number);
+                cases.Add(history, RuleSets.Seventh.Number);
             }
 
             return cases;
@@ -171,7 +170,7 @@ public sealed class ProcessStateTests
     [Fact]
     public async Task The_error_for_a_malformed_command_does_not_depend_on_the_culture()
     {
-        await using TestDatabase database = await OpenAsync(RuleSets.Newest);
+        await using TestDatabase database = await OpenAsync(RuleSets.Seventh);
         byte[] command = [SqlFormat.Version, (byte)SqlCommandKind.Transaction, 0, .. new byte[16], 1, 0];
         BinaryPrimitives.WriteInt64LittleEndian(command.AsSpan(3), long.MinValue);
         var culture = (CultureInfo)CultureInfo.InvariantCulture.Clone();
@@ -188,7 +187,7 @@ public sealed class ProcessStateTests
         new([.. statements.Select(static sql => new SqlStatement(sql))]);
 
     private static Task<TestDatabase> OpenAsync(SqlRules rules) =>
-        TestDatabase.OpenAsync(options =>
+        TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
             options with
             {
                 Rules = rules,

@@ -5,7 +5,6 @@ using Graft.Simulation.Disks;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>SQLite's integrity check reports a failed read like corruption. Graft has to tell them apart.</summary>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class ReadErrorTests
 {
     // Table pages, overflow pages and free pages: SQLite words a read error differently for each.
@@ -69,7 +68,12 @@ public sealed class ReadErrorTests
 
     private static async Task<TestDatabase> OpenAsync(SimulatedDisk disk)
     {
-        TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
+            options with
+            {
+                Disk = disk,
+            }
+        );
         await database.ExecuteAsync(Pages);
         await database.Machine.CheckpointAsync();
         return database;

@@ -50,7 +50,6 @@ public sealed class ReadIndexTests
         );
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public void A_remote_holder_reports_the_index_of_the_write_that_was_in_flight_at_the_grant() =>
         Play(
             static async (world, at) =>

@@ -205,7 +205,6 @@ public sealed class ReaderTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_reader_that_blocks_a_wal_reset_is_aborted()
     {
         await using TestDatabase database = await OpenWithSmallWalAsync(
@@ -229,7 +228,6 @@ public sealed class ReaderTests
     /// </summary>
     [Fact]
     [Trait("Tier", "All")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Short_queries_wait_for_a_wal_reset_and_are_not_aborted()
     {
         var time = new VirtualTime();
@@ -273,7 +271,6 @@ public sealed class ReaderTests
 
     [Fact]
     [Trait("Tier", "All")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_digest_that_blocks_a_wal_reset_aborts_no_query_and_eventually_fails()
     {
         await using TestDatabase database = await OpenWithSmallWalAsync(
@@ -301,7 +298,6 @@ public sealed class ReaderTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task ASnapshotOfAReplacedDatabaseDoesntLetTheNewWalGrowAsync()
     {
         var time = new VirtualTime { MovesPerLook = TimeSpan.TicksPerMillisecond };
@@ -341,7 +337,7 @@ public sealed class ReaderTests
 
     private static async Task<TestDatabase> OpenWithSmallWalAsync(VirtualTime time)
     {
-        TestDatabase database = await TestDatabase.OpenAsync(options =>
+        TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
             options with
             {
                 Inline = false,

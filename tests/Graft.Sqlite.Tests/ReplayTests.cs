@@ -18,7 +18,6 @@ public sealed class ReplayTests
     // The node's internal state, which clients do not see.
     private static readonly string[] Own =
     [
-        "SELECT hex(key) || ' ' || hex(value) FROM _graft_row ORDER BY key",
         "SELECT name || ' ' || quote(value) FROM _graft_setting ORDER BY name",
         "SELECT offset || ' ' || hex(bytes) FROM _graft_load ORDER BY offset",
     ];
@@ -26,8 +25,8 @@ public sealed class ReplayTests
     public static TheoryData<ulong> Seeds => TestTier.Seeds(quick: 2, all: 3, soak: 5);
 
     /// <summary>
-    /// The nodes upgrade to a newer rule set along the way. Compares both user rows and internal state: sessions with
-    /// their cached results, the agreed engine, and the log position.
+    /// The nodes start with statement replication, and upgrade and convert along the way. Compares both user rows and
+    /// internal state: sessions with their cached results, the agreed engine, and the log position.
     /// </summary>
     [Theory]
     [Trait("Tier", "All")]
@@ -175,7 +174,7 @@ public sealed class ReplayTests
             }
             catch (GraftException)
             {
-                // No leader, or a transaction conflict. Whatever reached the log is the history to replay.
+                // No leader, a conflict, or no conversion yet. Whatever reached the log is the history to replay.
             }
         }
 
@@ -220,27 +219,35 @@ public sealed class ReplayTests
         {
             await using TestDatabase database = await TestDatabase.OpenAsync(agrees: false, root: CopyOf(name));
             UInt128 digest = await database.DigestAsync();
-            string path = Assert.Single(Directory.GetFiles(database.Directory, "state-*.db"));
+            string path = Path.Combine(database.Directory, "copy.db");
+            Write(path, await database.FileAsync());
             using SqliteConnection connection = SqliteConnection.Open(
                 SqliteLibrary.Load(null),
                 path,
                 OpenFlags.ReadWrite | OpenFlags.NoMutex,
                 vfs: null
             );
-            IEnumerable<string> own = Own.SelectMany(sql => TableShape.Column(connection, sql));
+            IEnumerable<string> own = database
+                .OpenedWith.Select(static row => $"{Convert.ToHexString(row.Key.Span)} {Convert.ToHexString(row.Value!.Value.Span)}")
+                .Concat(Own.SelectMany(sql => TableShape.Column(connection, sql)));
             return (
                 database.Machine.Durable,
                 string.Create(CultureInfo.InvariantCulture, $"{digest:x32}\n{string.Join('\n', own)}")
             );
         }
 
+        // Asynchronous I/O would leave the simulation.
+        private static void Write(string path, byte[] bytes) => File.WriteAllBytes(path, bytes);
+
         private string CopyOf(string name)
         {
             string copy = TestDatabase.NewRoot();
-            Directory.CreateDirectory(Path.Combine(copy, "g1"));
-            foreach (string file in Directory.GetFiles(Path.Combine(_root, name, "g1")))
+            string source = Path.Combine(_root, name);
+            foreach (string file in Directory.GetFiles(source, "*", SearchOption.AllDirectories))
             {
-                File.Copy(file, Path.Combine(copy, "g1", Path.GetFileName(file)));
+                string target = Path.Combine(copy, Path.GetRelativePath(source, file));
+                Directory.CreateDirectory(Path.GetDirectoryName(target)!);
+                File.Copy(file, target);
             }
 
             return copy;

@@ -8,7 +8,6 @@ namespace Graft.Sqlite.Tests;
 /// Tests a corrupt database file. The operation that hits the corruption fails, and the node discards the file and
 /// recovers from a snapshot and the log.
 /// </summary>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class RotTests
 {
     private const int PageBytes = 4096;
@@ -98,7 +97,12 @@ public sealed class RotTests
     public async Task A_file_with_corrupt_internal_rows_is_discarded_at_startup()
     {
         var disk = new SimulatedDisk(new SeededRandom(1));
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
+            options with
+            {
+                Disk = disk,
+            }
+        );
         await database.ExecuteAsync("CREATE TABLE u(a)");
         await database.Machine.CheckpointAsync();
         await database.ReopenAsync();
@@ -119,7 +123,7 @@ public sealed class RotTests
     [Fact]
     public async Task Restoring_a_snapshot_clears_the_corruption()
     {
-        await using TestDatabase sound = await TestDatabase.OpenAsync();
+        await using TestDatabase sound = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await sound.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
         byte[] image = await sound.ImageAsync();
         (TestDatabase database, _) = await RottenAsync();
@@ -152,7 +156,12 @@ public sealed class RotTests
     private static async Task<(TestDatabase Database, SimulatedDisk Disk)> RottenAsync()
     {
         var disk = new SimulatedDisk(new SeededRandom(1));
-        TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
+            options with
+            {
+                Disk = disk,
+            }
+        );
         await database.ExecuteAsync(
             "CREATE TABLE u(a); CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "
                 + "WHERE i < 400) INSERT INTO t SELECT hex(randomblob(500)) FROM n"

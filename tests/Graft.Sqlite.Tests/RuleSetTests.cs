@@ -8,7 +8,6 @@ namespace Graft.Sqlite.Tests;
 /// Tests coexisting rule sets: each entry is applied under the set that the log specifies for it
 /// (docs/internals/sqlite.md, section 13).
 /// </summary>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class RuleSetTests
 {
     // The R-tree's name contains "fts". Rule set 1 mistakes it for a full-text index, whose content would be in
@@ -23,8 +22,8 @@ public sealed class RuleSetTests
     [Fact]
     public async Task ANewClusterBeginsWithTheNewestSetAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
-        Assert.Equal(FingerprintOf(RuleSets.Newest).Value, database.InForce);
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
+        Assert.Equal(FingerprintOf(RuleSets.Seventh).Value, database.InForce);
     }
 
     /// <summary>The files come from a stopped first-release node. Its last writes are only in the WAL.</summary>
@@ -38,7 +37,7 @@ public sealed class RuleSetTests
             Path.Combine(root, "g1"),
             TestContext.Current.CancellationToken
         );
-        await using TestDatabase database = await TestDatabase.OpenAsync(root: root);
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, root: root);
         Assert.SkipUnless(
             database.Machine.LibraryVersion == "3.53.4",
             "The files were computed with another SQLite, of which a node would have kept a copy."
@@ -53,7 +52,7 @@ public sealed class RuleSetTests
             StringComparison.Ordinal
         );
 
-        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Seventh)).Refusal);
 
         Assert.EndsWith(
             "state-0000000000000001.db",
@@ -78,7 +77,7 @@ public sealed class RuleSetTests
             Path.Combine(root, "g1"),
             TestContext.Current.CancellationToken
         );
-        await using TestDatabase database = await TestDatabase.OpenAsync(root: root);
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, root: root);
         Assert.SkipUnless(
             database.Machine.LibraryVersion == "3.53.4",
             "The files were computed with another SQLite, of which a node would have kept a copy."
@@ -91,9 +90,9 @@ public sealed class RuleSetTests
             + "3|'Edsger'|-3647613133309016522|'2026-12-22 12:54:22'";
         Assert.Equal(Written, await database.RowsAsync(Rows));
 
-        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Seventh)).Refusal);
 
-        Assert.Equal(FingerprintOf(RuleSets.Newest).Value, database.InForce);
+        Assert.Equal(FingerprintOf(RuleSets.Seventh).Value, database.InForce);
         Assert.Null((await database.ExecuteAsync("INSERT INTO people(name) VALUES ('Barbara')")).FirstFailure);
         await database.ReopenAsync();
         Assert.StartsWith(Written + "\n4|'Barbara'", await database.RowsAsync(Rows), StringComparison.Ordinal);
@@ -106,7 +105,7 @@ public sealed class RuleSetTests
     [Fact]
     public async Task ANodeThatJoinsWithAnEmptyDiskGoesByTheRulesOfTheClusterAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(agrees: false);
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, agrees: false);
 
         Assert.Null((await database.AgreeAsync(SqlCommandCodec.Encode(FingerprintOf(RuleSets.First)))).Refusal);
         await database.ExecuteAsync(Gifts);
@@ -122,7 +121,7 @@ public sealed class RuleSetTests
             Failure(await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")),
             StringComparison.Ordinal
         );
-        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Seventh)).Refusal);
         Assert.Null((await database.ExecuteAsync("INSERT INTO gifts_content VALUES ('free')")).FirstFailure);
     }
 
@@ -132,7 +131,7 @@ public sealed class RuleSetTests
     [Fact]
     public async Task EntriesAreAppliedByTheSetThatWasInForceAtTheirPlaceAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.First,
@@ -140,9 +139,9 @@ public sealed class RuleSetTests
         );
         await database.ExecuteAsync(Gifts);
         byte[] earlier = await database.ImageAsync();
-        await database.ReopenAsync(static options => options with { Rules = RuleSets.Newest });
+        await database.ReopenAsync(static options => options with { Rules = RuleSets.Seventh });
         Assert.NotNull((await database.ExecuteAsync("INSERT INTO gifts_content VALUES (1)")).FirstFailure);
-        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Seventh)).Refusal);
         Assert.Null((await database.ExecuteAsync("INSERT INTO gifts_content VALUES (1)")).FirstFailure);
         byte[] later = await database.ImageAsync();
 
@@ -155,7 +154,7 @@ public sealed class RuleSetTests
     [Fact]
     public async Task A_running_query_is_unaffected_by_a_rule_change()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.First,
@@ -174,7 +173,7 @@ public sealed class RuleSetTests
             .GetAsyncEnumerator(TestContext.Current.CancellationToken);
         Assert.True(await pieces.MoveNextAsync());
 
-        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Seventh)).Refusal);
         await database.ExecuteAsync("DELETE FROM t");
 
         int rows = 0;
@@ -189,7 +188,7 @@ public sealed class RuleSetTests
     [Fact]
     public async Task A_node_too_old_for_the_rules_in_force_asks_to_be_upgraded()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         var later = new Fingerprint(
             "0123456789abcdef0123456789abcdef",
             $"SQLite {database.Machine.LibraryVersion}, {RuleSetLabel.Of(RuleSets.Newest.Number + 1)}, foreign keys "
@@ -219,7 +218,7 @@ public sealed class RuleSetTests
     [InlineData("INSERT INTO t SELECT line FROM hits", "unsafe use of highlight()")]
     public async Task Rule_set_1_still_rejects_what_later_sets_accept(string sql, string why)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.First,
@@ -234,7 +233,7 @@ public sealed class RuleSetTests
         );
 
         Assert.Contains(why, Failure(await database.ExecuteAsync(sql)), StringComparison.Ordinal);
-        Assert.Null((await ChangeAsync(database, RuleSets.Newest)).Refusal);
+        Assert.Null((await ChangeAsync(database, RuleSets.Seventh)).Refusal);
         Assert.Null((await database.ExecuteAsync(sql)).FirstFailure);
     }
 
@@ -246,13 +245,13 @@ public sealed class RuleSetTests
     [InlineData("REINDEX")]
     public async Task AnIndexOfManyRowsTakesNoLargerBudgetAsync(string sql)
     {
-        await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase first = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.First,
             }
         );
-        await using TestDatabase second = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase second = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.Second,
@@ -283,13 +282,13 @@ public sealed class RuleSetTests
     [Fact]
     public async Task TheNameOfAVirtualTableIsNotTakenForAKeywordAsync()
     {
-        await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase first = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.First,
             }
         );
-        await using TestDatabase second = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase second = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.Second,
@@ -329,13 +328,13 @@ public sealed class RuleSetTests
     [Fact]
     public async Task AFunctionMayHaveAThousandArgumentsAsInSqliteAsync()
     {
-        await using TestDatabase first = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase first = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.First,
             }
         );
-        await using TestDatabase second = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase second = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.Second,
@@ -363,7 +362,7 @@ public sealed class RuleSetTests
     [Fact]
     public async Task Too_many_json_paths_are_rejected_in_any_context()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         string paths = $"JSON_Extract(a, {List(127, static i => $"'$.k{i}'")})";
         foreach (
@@ -409,7 +408,7 @@ public sealed class RuleSetTests
     [Fact]
     public async Task A_restarted_node_rebuilds_an_expression_index_when_the_rules_change()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.Second,
@@ -418,9 +417,9 @@ public sealed class RuleSetTests
         await database.ExecuteAsync(
             "CREATE TABLE t(a); CREATE INDEX ta ON t(substr(printf('%.3c', a), 2)); INSERT INTO t VALUES ('x')"
         );
-        await database.ReopenAsync(static options => options with { Rules = RuleSets.Newest });
+        await database.ReopenAsync(static options => options with { Rules = RuleSets.Seventh });
 
-        SqlAnswer changed = await ChangeAsync(database, RuleSets.Newest);
+        SqlAnswer changed = await ChangeAsync(database, RuleSets.Seventh);
 
         Assert.Null(changed.Refusal);
     }
@@ -429,7 +428,7 @@ public sealed class RuleSetTests
     public async Task A_write_sees_internal_tables_in_an_empty_call_of_table_list_only_before_set_6()
     {
         const string Insert = "INSERT INTO t SELECT max(name LIKE '_graft%') FROM pragma_table_list()";
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.Fifth,

@@ -12,8 +12,8 @@ namespace Graft.Sqlite.Tests;
 /// <remarks>
 /// <c>GRAFT_REWRITE=1 ./test --filter-class '*RulesTests'</c> rewrites the file of an unreleased set, or of a released
 /// set only if the SQLite version changed. Rejection messages are not recorded, because their wording may change.
+/// Sets 1 to 7 are recorded under statement replication, which replays their entries, and later sets under effects.
 /// </remarks>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class RulesTests
 {
     private const string Schema =
@@ -197,7 +197,10 @@ public sealed class RulesTests
     }
 
     private static Task<TestDatabase> OpenAsync(SqlRules rules) =>
-        TestDatabase.OpenAsync(options => options with { Rules = rules });
+        TestDatabase.OpenAsync(
+            rules.Number <= RuleSets.Seventh.Number ? ReplicationMode.Statements : ReplicationMode.Effects,
+            options => options with { Rules = rules }
+        );
 
     private static async Task<string> ChargesAsync(SqlRules rules)
     {

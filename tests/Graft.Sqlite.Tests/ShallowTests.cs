@@ -5,7 +5,6 @@ namespace Graft.Sqlite.Tests;
 /// The threaded state machine runs cached statements on the caller's thread and the rest on the writer's. The inline
 /// one runs everything on the caller's thread.
 /// </remarks>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class ShallowTests
 {
     private const string Insert = "INSERT INTO t VALUES(?)";
@@ -61,13 +60,13 @@ public sealed class ShallowTests
 
     private static async Task AssertAlikeAsync(string schema, byte[][] encoded)
     {
-        await using TestDatabase threaded = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase threaded = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Inline = false,
             }
         );
-        await using TestDatabase inline = await TestDatabase.OpenAsync();
+        await using TestDatabase inline = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         ReadOnlyMemory<byte>[] commands = [.. encoded.Select(static command => (ReadOnlyMemory<byte>)command)];
         foreach (TestDatabase each in (TestDatabase[])[threaded, inline])
         {

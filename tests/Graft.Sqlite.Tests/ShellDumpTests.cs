@@ -64,6 +64,7 @@ public sealed class ShellDumpTests
     {
         string dump = await DumpAsync();
         await Agreement.OfAsync(
+            ReplicationMode.Effects,
             [
                 TestDatabase.Request("SELECT 1"),
                 TestDatabase.Request(dump),

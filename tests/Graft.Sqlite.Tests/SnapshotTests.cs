@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 
 namespace Graft.Sqlite.Tests;
 
-public sealed class SnapshotTests
+public class SnapshotTests : BothModesTests
 {
     /// <summary>
     /// SQLite's integrity check reports these as malformed, and any client can create one. That must not prevent nodes
@@ -17,9 +17,9 @@ public sealed class SnapshotTests
     )]
     public async Task AFullTextIndexThatDoesntFitItsContentIsRestoredAsync(string index)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync($"CREATE TABLE t(x); {index}; INSERT INTO t VALUES ('one two')");
-        await using TestDatabase other = await TestDatabase.OpenAsync();
+        await using TestDatabase other = await TestDatabase.OpenAsync(Mode);
 
         await other.RestoreAsync(await database.ImageAsync(), database.Index);
 
@@ -34,13 +34,13 @@ public sealed class SnapshotTests
     [InlineData("abs(a)")]
     public async Task A_failing_generated_column_does_not_prevent_snapshots(string column)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync(
             "CREATE TABLE t(a); INSERT INTO t VALUES ('{}'), (-9223372036854775808);"
                 + $"ALTER TABLE t ADD COLUMN b AS ({column})"
         );
         Assert.NotNull((await database.QueryAsync("SELECT b FROM t")).FirstFailure);
-        await using TestDatabase other = await TestDatabase.OpenAsync();
+        await using TestDatabase other = await TestDatabase.OpenAsync(Mode);
 
         await other.RestoreAsync(await database.ImageAsync(), database.Index);
 
@@ -50,8 +50,8 @@ public sealed class SnapshotTests
     [Fact]
     public async Task An_image_restores_the_state_at_the_time_of_capture()
     {
-        await using TestDatabase first = await TestDatabase.OpenAsync();
-        await using TestDatabase second = await TestDatabase.OpenAsync();
+        await using TestDatabase first = await TestDatabase.OpenAsync(Mode);
+        await using TestDatabase second = await TestDatabase.OpenAsync(Mode);
         await first.ExecuteAsync(
             "CREATE TABLE t(id INTEGER PRIMARY KEY, r DEFAULT (random())); INSERT INTO t DEFAULT VALUES"
         );
@@ -74,7 +74,7 @@ public sealed class SnapshotTests
     [Fact]
     public async Task An_open_image_stays_readable_after_a_restore()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
         byte[] image = await database.ImageAsync();
         using IStateImage before = await database.Machine.CaptureAsync();
@@ -90,7 +90,7 @@ public sealed class SnapshotTests
     [Fact]
     public async Task A_corrupt_image_is_not_restored()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         byte[] image = await database.ImageAsync();
         RandomNumberGenerator.Fill(image.AsSpan(image.Length / 2, 2000));
@@ -104,7 +104,7 @@ public sealed class SnapshotTests
     [Trait("Tier", "All")]
     public async Task A_backup_omits_internal_tables_and_loads_into_another_database()
     {
-        await using TestDatabase first = await TestDatabase.OpenAsync();
+        await using TestDatabase first = await TestDatabase.OpenAsync(Mode);
         SqlAnswer made = await first.ExecuteAsync(
             "CREATE TABLE t(id INTEGER PRIMARY KEY, b); CREATE VIRTUAL TABLE f USING fts5(x); "
                 + "INSERT INTO f VALUES ('hello world')"
@@ -119,7 +119,7 @@ public sealed class SnapshotTests
         );
         using var backup = new MemoryStream();
         await first.Machine.BackupAsync(backup, vacuum: true, TestContext.Current.CancellationToken);
-        await using TestDatabase second = await TestDatabase.OpenAsync();
+        await using TestDatabase second = await TestDatabase.OpenAsync(Mode);
         await second.ExecuteAsync("CREATE TABLE gone(a)");
         await second.CommitAsync(new StateRow("k"u8.ToArray(), "v"u8.ToArray()));
         Assert.Null((await LoadAsync(second, backup.ToArray())).Refusal);
@@ -136,7 +136,7 @@ public sealed class SnapshotTests
     [Fact]
     public async Task A_failed_load_changes_nothing_and_reports_the_reason()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
         Assert.Contains(
             "not a SQLite database",
@@ -215,7 +215,7 @@ public sealed class SnapshotTests
     [InlineData(105)]
     public async Task A_file_with_a_corrupt_header_never_halts_the_node(int at)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
         using var backup = new MemoryStream();
         await database.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
@@ -228,58 +228,9 @@ public sealed class SnapshotTests
         }
     }
 
-    /// <summary>
-    /// A node checks an uploaded database in the background as soon as it is complete, so that the last entry does not
-    /// block on the check. A node without background work reaches the same result.
-    /// </summary>
-    [Theory]
-    [Trait("Tier", "All")]
-    [InlineData(false)]
-    [InlineData(true)]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
-    public async Task An_uploaded_database_is_prepared_in_the_background(bool isDamaged)
-    {
-        await using TestDatabase source = await TestDatabase.OpenAsync();
-        await source.ExecuteAsync(
-            "CREATE TABLE t(a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 9000) "
-                + "INSERT INTO t SELECT hex(zeroblob(50)) FROM n; CREATE INDEX i ON t(a)"
-        );
-        using var backup = new MemoryStream();
-        await source.Machine.BackupAsync(backup, cancellation: TestContext.Current.CancellationToken);
-        byte[] bytes = backup.ToArray();
-        if (isDamaged)
-        {
-            bytes.AsSpan(bytes.Length / 2, 4096).Fill(0xEE);
-        }
-
-        await using TestDatabase inline = await TestDatabase.OpenAsync();
-        await using TestDatabase beside = await TestDatabase.OpenAsync(static options =>
-            options with
-            {
-                Inline = false,
-            }
-        );
-        bool wasPrepared = false;
-        string expected = TestDatabase.Text(await LoadAsync(inline, bytes));
-        string loaded = TestDatabase.Text(
-            await LoadAsync(beside, bytes, () =>
-                wasPrepared =
-                    beside.Machine.IsPreparingLoad || Directory.GetFiles(beside.Directory, "image-*.db").Length == 1
-            )
-        );
-
-        Assert.True(wasPrepared);
-        Assert.Equal(expected, loaded);
-        Assert.Equal(isDamaged, loaded.StartsWith("refused", StringComparison.Ordinal));
-        Assert.Equal(await inline.DigestAsync(), await beside.DigestAsync());
-        Assert.Empty(Directory.GetFiles(beside.Directory, "image-*"));
-        Assert.Null((await beside.ExecuteAsync("CREATE TABLE u(a); INSERT INTO u VALUES (1)")).FirstFailure);
-    }
-
-    internal static async Task<SqlAnswer> LoadAsync(TestDatabase database, byte[] bytes, Action? beforeEnd = null)
+    internal static async Task<SqlAnswer> LoadAsync(TestDatabase database, byte[] bytes)
     {
         byte[] hash = await SendAsync(database, bytes);
-        beforeEnd?.Invoke();
         return await ExecuteAloneAsync(database, Upload.EncodeEnd(hash));
     }
 

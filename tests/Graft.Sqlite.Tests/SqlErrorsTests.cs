@@ -53,7 +53,6 @@ public sealed class SqlErrorsTests
 
         string?[] texts =
         [
-            SqlErrors.ExpansionTooLarge,
             SqlErrors.GeneratedColumnsTooDeep,
             SqlErrors.NoExecutor,
             SqlErrors.RegexpMemory,

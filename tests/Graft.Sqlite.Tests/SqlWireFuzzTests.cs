@@ -6,7 +6,6 @@ namespace Graft.Sqlite.Tests;
 /// Fuzzes each decoder with corrupt input. It must either decode the input or report what it expected, and allocate
 /// memory only in proportion to the input size.
 /// </summary>
-[Trait(TestReplication.Trait, TestReplication.None)]
 [Trait("Tier", "All")]
 public sealed class SqlWireFuzzTests
 {

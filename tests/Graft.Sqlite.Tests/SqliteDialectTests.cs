@@ -24,6 +24,7 @@ public sealed class SqliteDialectTests
     public async Task Views_and_triggers_call_functions_of_full_text_indexes()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Effects,
             Documents,
             "CREATE VIEW hits AS SELECT highlight(docs, 1, '[', ']') AS line, snippet(docs, 1, '<', '>', '…', 2) AS "
                 + "piece, bm25(docs) < 0 AS ranked FROM docs WHERE docs MATCH 'sea' ORDER BY rowid",
@@ -45,6 +46,7 @@ public sealed class SqliteDialectTests
     public async Task A_view_can_read_pragma_table_info()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Effects,
             Documents,
             "CREATE VIEW shape AS SELECT m.name AS t, i.name AS c FROM sqlite_master m, pragma_table_info(m.name) i "
                 + "WHERE m.name='note'",
@@ -110,6 +112,7 @@ public sealed class SqliteDialectTests
     {
         string query = $"SELECT json_array({expression}) FROM t INDEXED BY i ORDER BY {expression}";
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Effects,
             $"CREATE TABLE t(j); INSERT INTO t VALUES ('{{\"a\":1}}'); CREATE INDEX i ON t({expression})",
             query
         );
@@ -183,6 +186,7 @@ public sealed class SqliteDialectTests
             + "CREATE VIEW v AS SELECT id FROM a";
         const string Renamed = "SELECT sql FROM sqlite_master WHERE name='v'";
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Effects,
             [
                 TestDatabase.Request(Schema),
                 TestDatabase.Request("PRAGMA legacy_alter_table=ON; ALTER TABLE a RENAME TO c"),
@@ -204,6 +208,7 @@ public sealed class SqliteDialectTests
         const string Rows = "SELECT a, b FROM t WHERE a > 10 AND b < 3 LIMIT 5";
         const string Count = "SELECT count(*) FROM sqlite_master WHERE name='sqlite_stat1'";
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Effects,
             "CREATE TABLE t(a, b); CREATE INDEX i ON t(a); CREATE INDEX j ON t(b); WITH n(i) AS (SELECT 1 UNION ALL "
                 + "SELECT i+1 FROM n WHERE i < 200) INSERT INTO t SELECT i*7%200, i%4 FROM n",
             "ANALYZE",

@@ -3,7 +3,7 @@ using Graft.Simulation.Disks;
 
 namespace Graft.Sqlite.Tests;
 
-public sealed class StreamTests
+public class StreamTests : BothModesTests
 {
     private const string Numbers =
         "WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c) SELECT i, 'row ' || i AS t FROM c";
@@ -14,7 +14,12 @@ public sealed class StreamTests
     [InlineData(false)]
     public async Task The_chunks_add_up_to_the_full_result(bool inline)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Inline = inline });
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
+            options with
+            {
+                Inline = inline,
+            }
+        );
         var query = new SqlQuery([
             TestDatabase.Statement("SELECT 7"),
             TestDatabase.Statement($"{Numbers} LIMIT 50000; SELECT 8"),
@@ -38,7 +43,7 @@ public sealed class StreamTests
     [InlineData(int.MaxValue, 500_000, "the result would exceed 500000 bytes")]
     public async Task LimitsHoldForAllPiecesTogetherAsync(int rowsMax, int bytesMax, string refusal)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
 
         List<SqlAnswer> pieces = await TakeAsync(
             database,
@@ -54,7 +59,7 @@ public sealed class StreamTests
     [Fact]
     public async Task An_endless_stream_applies_backpressure_and_ends_with_its_consumer()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Inline = false,
@@ -80,7 +85,7 @@ public sealed class StreamTests
     [Fact]
     public async Task Slow_stream_consumers_do_not_block_queries()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Inline = false,
@@ -121,7 +126,7 @@ public sealed class StreamTests
     [Trait("Tier", "All")]
     public async Task A_slow_consumer_of_a_large_result_does_not_hold_a_reader()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Inline = false,
@@ -157,12 +162,16 @@ public sealed class StreamTests
 
     /// <summary>Streams can start on any thread, including while the node is activating a loaded database.</summary>
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task AStreamThatBeginsWhileADatabaseIsReplacedWaitsForTheNewOneAsync()
     {
         var query = new SqlQuery([TestDatabase.Statement(LoadedDatabaseTests.Rows)]);
         var disk = new WatchedDisk(new SimulatedDisk(new SeededRandom(1)));
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Disk = disk });
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
+            options with
+            {
+                Disk = disk,
+            }
+        );
         Task<List<SqlAnswer>>? stream = null;
         disk.BeforeRename = name => stream ??= name == "incoming.db" ? TakeAsync(database, query) : null;
 

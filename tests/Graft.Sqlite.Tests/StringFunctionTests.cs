@@ -3,7 +3,6 @@ using Graft.Testing;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Compares the replaced string functions with SQLite's.</summary>
-[Trait(TestReplication.Trait, TestReplication.None)]
 public sealed class StringFunctionTests : IDisposable
 {
     private static readonly byte[][] Pieces =

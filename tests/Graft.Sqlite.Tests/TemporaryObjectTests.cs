@@ -1,7 +1,6 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests temporary tables, views and triggers, which last for one request or transaction.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class TemporaryObjectTests
 {
     private const string Schema =
@@ -284,9 +283,9 @@ public sealed class TemporaryObjectTests
     internal static SqlRequest Request(string[] statements) =>
         new([.. statements.Select(static sql => new SqlStatement(sql))]);
 
-    internal static async Task<TestDatabase> OpenAsync()
+    internal static async Task<TestDatabase> OpenAsync(ReplicationMode mode = ReplicationMode.Effects)
     {
-        TestDatabase database = await TestDatabase.OpenAsync();
+        TestDatabase database = await TestDatabase.OpenAsync(mode);
         Assert.Null((await database.ExecuteAsync(Schema)).FirstFailure);
         return database;
     }

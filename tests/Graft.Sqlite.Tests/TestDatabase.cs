@@ -4,7 +4,7 @@ namespace Graft.Sqlite.Tests;
 
 /// <summary>A database under test: a state machine with a simulated log and a temporary directory.</summary>
 /// <remarks>
-/// A new database uses the mode of <see cref="TestReplication"/>, unless its rule set predates effects replication.
+/// A new database replicates effects, unless the test asks for statements or its rule set predates effects replication.
 /// Under effects replication, applying a command means executing it and then applying its effects.
 /// </remarks>
 internal sealed class TestDatabase : IAsyncDisposable
@@ -12,14 +12,18 @@ internal sealed class TestDatabase : IAsyncDisposable
     internal static readonly DateTimeOffset Start = new(2026, 1, 2, 3, 4, 5, 678, TimeSpan.Zero);
 
     private readonly string _root;
+    private readonly ReplicationMode _mode;
     private readonly bool _agrees;
     private SqliteOptions _options;
 
-    private TestDatabase(string root, SqliteOptions options, bool agrees)
+    private TestDatabase(string root, SqliteOptions options, ReplicationMode mode, bool agrees)
     {
-        (_root, _options, _agrees, Machine) = (root, options, agrees, new SqliteStateMachine(options));
+        (_root, _options, _mode, _agrees, Machine) = (root, options, mode, agrees, new SqliteStateMachine(options));
         Leader = NewLeader();
     }
+
+    /// <summary>The rule sets under which statement entries exist.</summary>
+    internal static IEnumerable<SqlRules> StatementRuleSets => RuleSets.All.Take(RuleSets.LastForStatements.Number);
 
     internal SqliteStateMachine Machine { get; private set; }
 
@@ -55,7 +59,15 @@ internal sealed class TestDatabase : IAsyncDisposable
     /// <summary>Returns a unique path for a directory that does not exist yet.</summary>
     internal static string NewRoot() => Path.Combine(Path.GetTempPath(), $"graft-sqlite-{Guid.NewGuid():N}");
 
+    internal static Task<TestDatabase> OpenAsync(
+        Func<SqliteOptions, SqliteOptions>? change = null,
+        bool agrees = true,
+        string? root = null
+    ) => OpenAsync(ReplicationMode.Effects, change, agrees, root);
+
+    /// <summary>Opens a database in a mode. Under statement replication, the default rule set is 7.</summary>
     internal static async Task<TestDatabase> OpenAsync(
+        ReplicationMode mode,
         Func<SqliteOptions, SqliteOptions>? change = null,
         bool agrees = true,
         string? root = null
@@ -66,13 +78,14 @@ internal sealed class TestDatabase : IAsyncDisposable
         {
             Directory = root,
             Inline = true,
+            Rules = mode == ReplicationMode.Effects ? RuleSets.Newest : RuleSets.LastForStatements,
             Time = new Graft.Tests.Support.VirtualTime(),
             DigestBytesPerSecond = long.MaxValue,
 
-            // The same tests run in both replication modes, so both must use step budgets.
+            // Some tests run in both replication modes, so both must use step budgets.
             InitialSettings = ClusterSettings.Initial.With(ClusterSetting.WriteTimeLimit, TimeSpan.Zero),
         };
-        var made = new TestDatabase(root, change?.Invoke(options) ?? options, agrees);
+        var made = new TestDatabase(root, change?.Invoke(options) ?? options, mode, agrees);
         await made.OpenMachineAsync();
         return made;
     }
@@ -249,7 +262,7 @@ internal sealed class TestDatabase : IAsyncDisposable
         }
 
         await (
-            TestReplication.Mode == ReplicationMode.Effects && Machine.AllowsEffects
+            _mode == ReplicationMode.Effects && _options.Rules.AllowsEffects
                 ? SwitchAsync(Machine.SwitchCommand(onlyIfNew: true))
                 : AgreeAsync(Machine.Proposal)
         );

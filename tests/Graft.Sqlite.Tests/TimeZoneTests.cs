@@ -4,7 +4,7 @@ using Graft.Consensus;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests the cluster-wide time zone used for <c>'localtime'</c> and <c>'utc'</c>.</summary>
-public sealed class TimeZoneTests
+public class TimeZoneTests : BothModesTests
 {
     private static readonly NodeId Node = new(1);
 
@@ -43,7 +43,7 @@ public sealed class TimeZoneTests
     [InlineData("Pacific/Auckland", "2026-07-15 12:00:00", "2026-07-16 00:00:00", "2026-07-15 00:00:00")]
     public async Task Local_time_matches_sqlite_in_that_time_zone(string zone, string time, string local, string utc)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await SetAsync(database, zone);
         string sql = $"SELECT datetime('{time}', 'localtime'), datetime('{time}', 'utc')";
 
@@ -54,7 +54,7 @@ public sealed class TimeZoneTests
     [Fact]
     public async Task LocalTimeIsTheSameWhereverSqlAsksForItAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await SetAsync(database, "Asia/Kolkata");
         await database.ExecuteAsync(
             """
@@ -89,8 +89,8 @@ public sealed class TimeZoneTests
     public async Task A_time_zone_change_takes_effect_at_its_entry()
     {
         const string Noon = "SELECT time('2026-07-01 12:00', 'localtime')";
-        await using TestDatabase database = await TestDatabase.OpenAsync();
-        await using TestDatabase other = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
+        await using TestDatabase other = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync("CREATE TABLE t(a)");
         byte[] utc = await database.ImageAsync();
         Assert.Equal("UTC", database.Machine.TimeZone?.Name);
@@ -117,7 +117,7 @@ public sealed class TimeZoneTests
     [Fact]
     public async Task A_node_proposes_its_time_zone_only_if_the_cluster_has_none()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 TimeZone = SqlTimeZone.Find("Europe/Berlin"),
@@ -145,7 +145,7 @@ public sealed class TimeZoneTests
     public async Task TheFirstSetOfRulesHasNoTimeZoneAsync()
     {
         SqlTimeZone berlin = SqlTimeZone.Find("Europe/Berlin");
-        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode, options =>
             options with
             {
                 Rules = RuleSets.First,
@@ -159,7 +159,7 @@ public sealed class TimeZoneTests
         Assert.Equal("Expected a command of a kind from 1 to 11, found kind 15.", refusal?.Message);
         await database.CommitAsync();
 
-        var newest = FingerprintProbe.Of(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest);
+        var newest = FingerprintProbe.Of(SqliteLibrary.Load(null), foreignKeys: true, Newest);
         await database.AgreeAsync(SqlCommandCodec.EncodeOffer(Node, newest));
         Assert.Null((await database.AgreeAsync(SqlCommandCodec.EncodeRenewal(database.InForce, newest))).Refusal);
 

@@ -1,7 +1,6 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests the tracking of the rows that an entry writes while foreign keys are off.</summary>
-[Trait(TestReplication.Trait, "None")]
 public sealed class UncheckedWritesTests
 {
     [Fact]

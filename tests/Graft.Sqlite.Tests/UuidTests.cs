@@ -3,7 +3,6 @@ using static Graft.Sqlite.Tests.LockCluster;
 
 namespace Graft.Sqlite.Tests;
 
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class UuidTests
 {

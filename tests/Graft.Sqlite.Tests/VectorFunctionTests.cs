@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests the vector functions. The expected values come from @libsql/client 0.18.0 on a local file.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class VectorFunctionTests
 {
     [Fact]

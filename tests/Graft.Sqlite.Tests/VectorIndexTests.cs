@@ -3,7 +3,6 @@ using Graft.Tests.Support;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests vector indexes and <c>vector_top_k</c>.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class VectorIndexTests : IDisposable
 {
     private const string Table = """

@@ -1,7 +1,6 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Under statement replication, only queries can use vector search.</summary>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class VectorReplicationTests
 {
     [Theory]
@@ -10,8 +9,8 @@ public sealed class VectorReplicationTests
     [InlineData("DELETE FROM t WHERE rowid IN vector_top_k('i', '[1]', 1)", "no such table: vector_top_k")]
     public async Task A_write_names_the_switch_unless_its_rule_set_is_released(string sql, string released)
     {
-        await using TestDatabase newest = await TestDatabase.OpenAsync();
-        await using TestDatabase third = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase newest = await TestDatabase.OpenAsync(ReplicationMode.Statements);
+        await using TestDatabase third = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.Third,

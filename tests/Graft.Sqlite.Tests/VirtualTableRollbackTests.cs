@@ -58,12 +58,35 @@ public sealed class VirtualTableRollbackTests
 
     private static readonly SqlTransactionOptions[] Transactions = [new(), LockCluster.Locking];
 
-    [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
-    public void No_rollback_affects_other_clients_under_statement_replication() => Play(Schema, Changes, Probe);
+    // The ways in which a request's transaction is rolled back, each with a part of its error.
+    private static readonly (string Sql, string? Error)[] Ends =
+    [
+        ("; ROLLBACK", null),
+        ("", "COMMIT"),
+        ($"; {Conflict}", "once.a"),
+    ];
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
+    public async Task No_rollback_affects_later_statement_entries()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
+        async Task<string> RunAsync(string sql) => TestDatabase.Text(await database.ExecuteAsync(sql));
+        await RunAsync(Schema);
+        string expected = await RunAsync($"BEGIN; {Probe}; ROLLBACK");
+        Assert.DoesNotMatch("error|refused", expected);
+
+        foreach (string change in Changes)
+        {
+            foreach ((string end, string? error) in Ends)
+            {
+                string result = await RunAsync($"BEGIN; {change}{end}");
+                Assert.True(change == Refused || HasOnly(error, result), $"{change}{end}:\n{result}");
+                Assert.Equal(expected, await RunAsync($"BEGIN; {Probe}; ROLLBACK"));
+            }
+        }
+    }
+
+    [Fact]
     public void No_rollback_affects_other_clients_under_effects_replication() =>
         Play(
             $"{Schema} CREATE INDEX near ON point(libsql_vector_idx(at)); INSERT INTO point VALUES (vector32('[1,1]'))",
@@ -73,10 +96,10 @@ public sealed class VirtualTableRollbackTests
 
     /// <summary>A schema change earlier in the batch makes SQLite drop the option at a rollback.</summary>
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task All_nodes_store_the_same_rows_after_a_rollback()
     {
         string[] results = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             [
                 TestDatabase.Request(Pages),
                 TestDatabase.Request($"BEGIN; {Weights}; ROLLBACK; {StoreBest}"),
@@ -97,11 +120,10 @@ public sealed class VirtualTableRollbackTests
 
     /// <summary>VACUUM inserts into the table that holds an index's options.</summary>
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task A_rollback_takes_the_same_steps_after_a_vacuum()
     {
         const string Undone = "BEGIN; CREATE TABLE undone(a, b, c); ROLLBACK";
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync(Pages);
         SqlAnswer before = await database.ExecuteAsync(Undone);
         await database.ExecuteAsync("VACUUM");
@@ -112,10 +134,9 @@ public sealed class VirtualTableRollbackTests
 
     /// <summary>Rule set 6 is released, so its nodes must keep deciding as those of that release do.</summary>
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Rule_set_6_keeps_the_rolled_back_option()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, static options =>
             options with
             {
                 Rules = RuleSets.Sixth,
@@ -176,9 +197,11 @@ public sealed class VirtualTableRollbackTests
         string change
     )
     {
-        yield return ("ROLLBACK", null, () => RequestAsync(database, $"BEGIN; {change}; ROLLBACK"));
-        yield return ("missing COMMIT", "COMMIT", () => RequestAsync(database, $"BEGIN; {change}"));
-        yield return ("OR ROLLBACK", "once.a", () => RequestAsync(database, $"BEGIN; {change}; {Conflict}"));
+        foreach ((string end, string? error) in Ends)
+        {
+            yield return ($"request '{end}'", error, () => RequestAsync(database, $"BEGIN; {change}{end}"));
+        }
+
         foreach (SqlTransactionOptions options in Transactions)
         {
             yield return ($"{options}", null, () => TransactionAsync(database, options, change));

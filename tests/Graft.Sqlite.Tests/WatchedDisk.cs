@@ -2,9 +2,12 @@ using Graft.Storage;
 
 namespace Graft.Sqlite.Tests;
 
-/// <summary>A disk wrapper that invokes a callback before each rename, and can wrap the opened files.</summary>
+/// <summary>A disk wrapper that invokes a callback before each open and rename, and can wrap the opened files.</summary>
 internal sealed class WatchedDisk(IDisk disk) : IDisk
 {
+    /// <summary>Called with the file's path.</summary>
+    internal Action<string>? BeforeOpen { get; init; }
+
     /// <summary>Called with the file's old path.</summary>
     internal Action<string>? BeforeRename { get; set; }
 
@@ -19,7 +22,11 @@ internal sealed class WatchedDisk(IDisk disk) : IDisk
 
     public bool FileExists(string file) => disk.FileExists(file);
 
-    public IDiskFile Open(string file, DiskAccess access) => WrapFile(disk.Open(file, access));
+    public IDiskFile Open(string file, DiskAccess access)
+    {
+        BeforeOpen?.Invoke(file);
+        return WrapFile(disk.Open(file, access));
+    }
 
     public void Rename(string file, string newPath)
     {

@@ -46,7 +46,6 @@ public sealed class WriteScalingTests
     ];
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public void No_kind_of_transaction_and_no_pragma_makes_a_write_read_unrelated_pages() =>
         ClusterTests.Play(
             static async (world, at) =>
@@ -76,32 +75,6 @@ public sealed class WriteScalingTests
             },
             extension: ManagedExtensions.Counting
         );
-
-    /// <summary>Pages are counted by an extension, which statement replication can't load.</summary>
-    [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
-    public void No_kind_of_transaction_reloads_the_schema_under_statement_replication()
-    {
-        var reloads = new ReloadCounter();
-        StateClient.Play(
-            Schema,
-            async client =>
-            {
-                Assert.NotEqual(0, reloads.Count);
-                foreach (PragmaFlags pragma in (PragmaFlags[])[PragmaFlags.None, PragmaFlags.ForeignKeysOff])
-                {
-                    foreach ((string name, bool takesWriteLock, string[] texts) in Kinds)
-                    {
-                        await RunAsync(client.Database, pragma, takesWriteLock, texts);
-                        int before = reloads.Count;
-                        await RunAsync(client.Database, pragma, takesWriteLock, texts);
-                        Assert.True(before == reloads.Count, $"{name} with {pragma} reloaded the schema.");
-                    }
-                }
-            },
-            reloads
-        );
-    }
 
     private static string AddBooks(int count) =>
         $"WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {count}) "
@@ -141,26 +114,5 @@ public sealed class WriteScalingTests
             bool mustFail = sql.EndsWith("(1, 'a')", StringComparison.Ordinal);
             Assert.True(pragma == PragmaFlags.QueryOnly || mustFail == error.Length > 0, $"{pragma}, {sql}: {error}");
         }
-    }
-
-    private sealed class ReloadCounter : IWriterObserver
-    {
-        internal int Count { get; private set; }
-
-        public void SchemaChanged(IReadOnlyList<SchemaObject> schema) => Count++;
-
-        public bool Observes(LogIndex index) => true;
-
-        public bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema) => false;
-
-        public void Missed(LogIndex index, string reason) { }
-
-        public void Compiled(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> column) { }
-
-        public void RowChanged(AuthorizerAction action, ReadOnlySpan<byte> table, long rowId) { }
-
-        public void Loaded() { }
-
-        public void Vacuumed() { }
     }
 }

@@ -264,13 +264,15 @@ internal sealed class ReplicaServices
 
     private TransactionSource GetTransactionSource()
     {
+        const string Action = "begin a transaction";
         IReplica replica = ForClient(_current());
-        if (Conversion.WhyNot("begin a transaction") is { } reason)
+        if (Conversion.Obstacle is not null && Conversion.WhyNot(Action) is { } reason)
         {
             // Unlike other rejections, this one reaches a remote client as an error that it doesn't retry.
             throw new TransactionRefusedException(new SqlFailure(SqlFailure.OfRequest, ResultCode.Error, reason));
         }
 
+        Conversion.ThrowIfPending(Action);
         return replica.Mode == ReplicationMode.Effects
             ? replica.Transactions ?? throw NotOpen
             : throw new OverloadedException(

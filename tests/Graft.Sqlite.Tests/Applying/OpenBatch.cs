@@ -6,7 +6,7 @@ namespace Graft.Sqlite.Tests;
 /// <summary>A <see cref="BatchEntries"/> on a database with the table <c>t(a INTEGER PRIMARY KEY, b)</c>.</summary>
 internal sealed class OpenBatch : IDisposable
 {
-    private readonly ForkedDatabase _database = new();
+    private readonly WriterDatabase _database = new();
     private readonly EntryExecutor _executor;
 
     internal OpenBatch()

@@ -3,7 +3,7 @@ namespace Graft.Sqlite.Tests;
 /// <summary>The lowest parts of <see cref="EntryPipeline"/>, inside a transaction on a real database.</summary>
 internal sealed class OpenEntry : IDisposable
 {
-    private readonly ForkedDatabase _database = new();
+    private readonly WriterDatabase _database = new();
 
     internal OpenEntry(long stepBudget = 100_000, bool isAtomic = false, string schema = "SELECT 1")
     {

@@ -1,7 +1,6 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests that retained row changes give up their disk space. Sizes are in units of the test cluster.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class ChangeSpaceTests
 {

@@ -19,11 +19,6 @@ internal static class ChangeTesting
                 Rules = rules ?? options.Rules,
             }
         );
-        if (!database.ReplicatesEffects)
-        {
-            await database.SwitchAsync(database.Machine.SwitchCommand(onlyIfNew: false));
-        }
-
         await database.SetRetentionAsync(retention ?? ChangeRetention.Default);
         return database;
     }

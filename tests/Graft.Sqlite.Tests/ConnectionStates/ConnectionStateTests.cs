@@ -3,7 +3,6 @@ using Graft.Consensus;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests the lifetime and the limits of a <see cref="ConnectionState"/>.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class ConnectionStateTests
 {
     private const string Schema =

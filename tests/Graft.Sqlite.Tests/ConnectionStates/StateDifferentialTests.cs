@@ -4,7 +4,6 @@ using Graft.Testing;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Compares connections that consist of a <see cref="ConnectionState"/> with plain SQLite's.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class StateDifferentialTests
 {
     private const string Schema =

@@ -7,7 +7,6 @@ public sealed class StateValidationTests
 {
     [Theory]
     [Trait("Tier", "All")]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     [InlineData("CREATE TABLE main.x(a)")]
     [InlineData("CREATE TABLE x AS SELECT * FROM _graft_setting")]
     [InlineData("CREATE TABLE y(a); DELETE FROM book")]
@@ -37,7 +36,6 @@ public sealed class StateValidationTests
 
     [Fact]
     [Trait("Tier", "All")]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task A_state_grants_no_permissions()
     {
         await using TestDatabase database = await TemporaryObjectTests.OpenAsync();
@@ -64,16 +62,21 @@ public sealed class StateValidationTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
-    public Task Rule_set_4_ignores_the_state_and_returns_none() => AssertIgnoredAsync(RuleSets.Fourth);
+    public Task Rule_set_4_ignores_the_state_and_returns_none() =>
+        AssertIgnoredAsync(ReplicationMode.Effects, RuleSets.Fourth);
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
-    public Task Statement_replication_ignores_the_state_and_returns_none() => AssertIgnoredAsync(RuleSets.Newest);
+    public Task Statement_replication_ignores_the_state_and_returns_none() =>
+        AssertIgnoredAsync(ReplicationMode.Statements, RuleSets.Seventh);
 
-    private static async Task AssertIgnoredAsync(SqlRules rules)
+    private static async Task AssertIgnoredAsync(ReplicationMode mode, SqlRules rules)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+        await using TestDatabase database = await TestDatabase.OpenAsync(mode, options =>
+            options with
+            {
+                Rules = rules,
+            }
+        );
         var state = new ConnectionState { Changes = 5 };
 
         SqlAnswer[] answers =
@@ -83,7 +86,6 @@ public sealed class StateValidationTests
         ];
 
         Assert.All(answers, static each => Assert.Equal(("0", null), (TestDatabase.Text(each), each.Connection)));
-        Assert.False(database.Machine.CarriesConnections);
     }
 
     // Replaces the text after the constructor has checked it.

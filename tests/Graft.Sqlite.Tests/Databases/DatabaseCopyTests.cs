@@ -4,7 +4,6 @@ using static Graft.Sqlite.Tests.HostCluster;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests that a copy is either complete or unusable, and has only the source's current data.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class DatabaseCopyTests
 {
     private const string Rows = "SELECT group_concat(a) FROM t";

@@ -6,7 +6,6 @@ using static Graft.Sqlite.Tests.HostCluster;
 
 namespace Graft.Sqlite.Tests;
 
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class DatabaseLifecycleTests
 {
     [Fact]

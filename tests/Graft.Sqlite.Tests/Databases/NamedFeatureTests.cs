@@ -5,7 +5,6 @@ using static Graft.Sqlite.Tests.HostCluster;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests retries, extensions and statistics in a named database.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class NamedFeatureTests
 {

@@ -6,7 +6,6 @@ using Graft.Tests.Support;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests the limits on what each of many databases uses.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class NamedResourceTests
 {
     private const string Fill =

@@ -2,7 +2,6 @@ using Graft.Consensus;
 
 namespace Graft.Sqlite.Tests;
 
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class RestoringStateTests
 {
     [Fact]

@@ -3,7 +3,6 @@ using static Graft.Sqlite.Tests.HostCluster;
 
 namespace Graft.Sqlite.Tests;
 
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class SizeLimitTests
 {
     private const int Limit = 256 << 10;

@@ -12,25 +12,31 @@ internal static class Agreement
 {
     /// <summary>Runs each SQL string as a separate request.</summary>
     /// <returns>The results, formatted by <see cref="TestDatabase.Text(SqlAnswer)"/>.</returns>
-    internal static Task<string[]> OfAsync(params string[] script) =>
-        OfAsync([.. script.Select(static sql => TestDatabase.Request(sql))]);
+    internal static Task<string[]> OfAsync(ReplicationMode mode, params string[] script) =>
+        OfAsync(mode, [.. script.Select(static sql => TestDatabase.Request(sql))]);
 
     /// <summary>Runs each SQL string as a separate request, with one item for each statement.</summary>
     /// <returns>The results, formatted by <see cref="TestDatabase.Text(SqlAnswer)"/>.</returns>
-    internal static Task<string[]> OfItemsAsync(params string[] script) =>
-        OfAsync([.. script.Select(TestDatabase.Items)]);
+    internal static Task<string[]> OfItemsAsync(ReplicationMode mode, params string[] script) =>
+        OfAsync(mode, [.. script.Select(TestDatabase.Items)]);
 
     /// <summary>
     /// Runs requests (a) one per batch, (b) in a single batch, (c) in random batches with a reopen and replay, (d) on a
     /// state machine restored midway from (a)'s snapshot, and (e) on plain SQLite.
     /// </summary>
+    /// <param name="mode">The replication mode of the databases.</param>
     /// <param name="script">The requests.</param>
     /// <param name="seed">Seeds the choice of split points.</param>
     /// <param name="likePlain">
     /// False to skip (e), for scripts whose results in plain SQLite depend on connection state.
     /// </param>
     /// <returns>The results, formatted by <see cref="TestDatabase.Text(SqlAnswer)"/>.</returns>
-    internal static async Task<string[]> OfAsync(SqlRequest[] script, ulong seed = 1, bool likePlain = true)
+    internal static async Task<string[]> OfAsync(
+        ReplicationMode mode,
+        SqlRequest[] script,
+        ulong seed = 1,
+        bool likePlain = true
+    )
     {
         var random = new SeededRandom(seed);
         ReadOnlyMemory<byte>[] commands =
@@ -40,18 +46,23 @@ internal static class Agreement
         ReadOnlyMemory<byte>[] answers = new ReadOnlyMemory<byte>[commands.Length];
         int middle = random.Next(0, commands.Length);
 
-        await using TestDatabase each = await TestDatabase.OpenAsync();
+        await using TestDatabase each = await TestDatabase.OpenAsync(mode);
         await RunAsync(each, commands, answers, 0, middle, static () => 1);
         byte[] image = await each.ImageAsync();
         await RunAsync(each, commands, answers, middle, commands.Length, static () => 1);
 
-        await using TestDatabase together = await TestDatabase.OpenAsync();
+        await using TestDatabase together = await TestDatabase.OpenAsync(mode);
         ReadOnlyMemory<byte>[] others = new ReadOnlyMemory<byte>[commands.Length];
         await RunAsync(together, commands, others, 0, commands.Length, () => commands.Length);
         Compare("in one batch", script, answers, others, 0);
         await CompareAsync("in one batch", each, together);
 
-        await using TestDatabase cut = await TestDatabase.OpenAsync(static options => options with { Inline = false });
+        await using TestDatabase cut = await TestDatabase.OpenAsync(mode, static options =>
+            options with
+            {
+                Inline = false,
+            }
+        );
         others = new ReadOnlyMemory<byte>[commands.Length];
         int crash = random.Next(0, commands.Length);
         await RunAsync(cut, commands, others, 0, crash, () => random.Next(1, 5));
@@ -64,7 +75,7 @@ internal static class Agreement
         Compare($"replayed from {crash}", script, answers, others, 0);
         await CompareAsync($"replayed from {crash}", each, cut);
 
-        await using TestDatabase installed = await TestDatabase.OpenAsync();
+        await using TestDatabase installed = await TestDatabase.OpenAsync(mode);
         others = new ReadOnlyMemory<byte>[commands.Length];
         await installed.RestoreAsync(image, (ulong)middle);
         await RunAsync(installed, commands, others, middle, commands.Length, () => random.Next(1, 5));

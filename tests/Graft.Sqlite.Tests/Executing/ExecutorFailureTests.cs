@@ -8,7 +8,6 @@ using Graft.Testing;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests what each kind of failure in the leader's executor costs.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class ExecutorFailureTests
 {
     private const int PageSize = FixedSettings.PageSize;

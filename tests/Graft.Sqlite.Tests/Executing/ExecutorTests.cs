@@ -3,7 +3,6 @@ using System.Text;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests the effects that the leader's executor produces. The rest of the suite tests its results.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class ExecutorTests
 {
     private const string WithFreePages =

@@ -3,13 +3,12 @@ using Graft.Network;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests the command that switches from statement replication to effects replication.</summary>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class SwitchCommandTests
 {
     [Fact]
     public async Task The_switch_keeps_data_and_accounts_and_drops_the_nodes_rows()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
         await database.ApplyCommandsAsync(SqlWire.Encode(new AccountChange.Put(0, "ada", AccountRights.None, null)));
         await database.CommitAsync(new StateRow("key"u8.ToArray(), "another client's result"u8.ToArray()));
@@ -30,7 +29,7 @@ public sealed class SwitchCommandTests
     [InlineData(true)]
     public async Task The_switch_also_agrees_on_the_engine_of_a_new_cluster_and_can_be_repeated(bool onlyIfNew)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(agrees: false);
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, agrees: false);
         byte[] command = database.Machine.SwitchCommand(onlyIfNew);
 
         await database.SwitchAsync(command);
@@ -52,8 +51,13 @@ public sealed class SwitchCommandTests
         string message
     )
     {
-        SqlRules rules = flaw == "older rules" ? RuleSets.Third : RuleSets.Newest;
-        await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+        SqlRules rules = flaw == "older rules" ? RuleSets.Third : RuleSets.Seventh;
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
+            options with
+            {
+                Rules = rules,
+            }
+        );
         byte[] command = database.Machine.SwitchCommand(onlyIfNew: flaw == "existing cluster");
         if (flaw == "no administrator")
         {
@@ -75,7 +79,7 @@ public sealed class SwitchCommandTests
     [Fact]
     public async Task An_exception_during_the_switch_is_a_rejection_and_the_executor_never_copies_again()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         byte[] command = database.Machine.SwitchCommand(onlyIfNew: false);
         var executor = (SqlExecutor)await database.Leader.GetExecutorAsync();
         executor.InjectFault = static () => throw new FormatException("bug");
@@ -93,7 +97,7 @@ public sealed class SwitchCommandTests
     [InlineData(2)]
     public async Task A_failure_in_the_switch_of_a_new_cluster_is_not_reported_as_malformed(int point)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(agrees: false);
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, agrees: false);
         database.Leader.PartBytesMax = 1000;
         var executor = (SqlExecutor)await database.Leader.GetExecutorAsync();
         executor.InjectFault = () => _ = --point == 0 ? throw new FormatException("bug") : 0;
@@ -108,7 +112,7 @@ public sealed class SwitchCommandTests
     [Fact]
     public async Task Without_an_executor_the_switch_is_an_error()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
 
         SqlAnswer answer = await database.AgreeAsync(database.Machine.SwitchCommand(onlyIfNew: false));
 

@@ -3,7 +3,6 @@ using Graft.Testing;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests that no state leaks between requests through a batch, a cache or a connection.</summary>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class BatchTests
 {
     private const string State = "SELECT changes(), total_changes(), last_insert_rowid(), random()";
@@ -52,8 +51,8 @@ public sealed class BatchTests
             TestDatabase.Request(State),
             TestDatabase.Request("SELECT * FROM t ORDER BY x"),
         ];
-        await Agreement.OfAsync(script);
-        await Agreement.OfAsync(script, seed: 2);
+        await Agreement.OfAsync(ReplicationMode.Statements, script);
+        await Agreement.OfAsync(ReplicationMode.Statements, script, seed: 2);
     }
 
     /// <summary>
@@ -64,6 +63,7 @@ public sealed class BatchTests
     public async Task AStatementThatFailsUnexpectedlyLeavesNothingBehindAsync()
     {
         string[] answers = await Agreement.OfItemsAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(id INTEGER PRIMARY KEY, x)",
             "INSERT OR FAIL INTO t(x) VALUES (1), (json_array(x'ff'))",
             "INSERT OR FAIL INTO t(x) VALUES (2), (json_array(x'ff')); INSERT INTO t(x) VALUES (3); "
@@ -87,7 +87,7 @@ public sealed class BatchTests
         var steps = new List<long>();
         foreach (bool sharesBatch in (bool[])[false, true])
         {
-            await using TestDatabase database = await TestDatabase.OpenAsync();
+            await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
             await database.ExecuteAsync(
                 "CREATE TABLE t(id INTEGER PRIMARY KEY, x, y); CREATE INDEX tx ON t(x); CREATE TABLE other(x, y);"
                     + " INSERT INTO t(x) VALUES (1), (1), (1), (1), (1); ANALYZE;"
@@ -116,9 +116,14 @@ public sealed class BatchTests
         bool changesEstimates
     )
     {
-        foreach (SqlRules rules in RuleSets.All)
+        foreach (SqlRules rules in TestDatabase.StatementRuleSets)
         {
-            await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+            await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
+                options with
+                {
+                    Rules = rules,
+                }
+            );
 
             bool standsAlone = database.Machine.StandsAlone(SqlWire.Encode(TestDatabase.Request(sql)));
 
@@ -130,6 +135,7 @@ public sealed class BatchTests
     public async Task TriggersCountWhatTheirStatementsHaveChangedAsync()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(id INTEGER PRIMARY KEY, x); CREATE TABLE log(at, own, total); "
                 + "CREATE VIEW v AS SELECT * FROM t;"
                 + " CREATE TRIGGER tt AFTER INSERT ON t BEGIN INSERT INTO log VALUES ('t', changes(), "
@@ -148,7 +154,7 @@ public sealed class BatchTests
     [Fact]
     public async Task A_statement_skipped_on_replay_still_consumes_its_parameters()
     {
-        await using TestDatabase database = await TestDatabase.OpenSeventhAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
 
         SqlAnswer[] answers = await database.ExecuteAsync(
             TestDatabase.Request("CREATE TABLE t(x UNIQUE); INSERT INTO t VALUES (1)"),
@@ -169,6 +175,7 @@ public sealed class BatchTests
     [Fact]
     public async Task Rows_kept_by_FAIL_are_checked_against_foreign_keys() =>
         await Agreement.OfItemsAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(id INTEGER PRIMARY KEY, p REFERENCES p(id) "
                 + "DEFERRABLE INITIALLY DEFERRED)",
             "INSERT INTO c VALUES (1, NULL)",
@@ -182,6 +189,7 @@ public sealed class BatchTests
     [Fact]
     public async Task DeferringForeignKeysEndsWithItsTransactionAsync() =>
         await Agreement.OfItemsAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE p(id INTEGER PRIMARY KEY); CREATE TABLE c(p REFERENCES p(id))",
             "PRAGMA defer_foreign_keys=ON; INSERT INTO c VALUES (1); PRAGMA defer_foreign_keys; "
                 + "INSERT OR FAIL INTO c VALUES (2)",
@@ -226,7 +234,7 @@ public sealed class BatchTests
         ];
         for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 6UL, soak: 8UL); seed++)
         {
-            await Agreement.OfAsync(script, seed);
+            await Agreement.OfAsync(ReplicationMode.Statements, script, seed);
         }
     }
 
@@ -237,6 +245,7 @@ public sealed class BatchTests
         for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 6UL, soak: 8UL); seed++)
         {
             await Agreement.OfAsync(
+                ReplicationMode.Statements,
                 [
                     TestDatabase.Request(
                         "CREATE TABLE t(x); INSERT INTO t VALUES (1), (2), (3); DELETE FROM t WHERE x=1"
@@ -260,6 +269,7 @@ public sealed class BatchTests
     [InlineData("fts5")]
     public async Task Internal_index_writes_do_not_count_for_the_next_statement(string module) =>
         await Agreement.OfAsync(
+            ReplicationMode.Statements,
             $"CREATE VIRTUAL TABLE f USING {module}(x); CREATE TABLE t(x)",
             "INSERT INTO f VALUES ('one two three')",
             State,
@@ -278,6 +288,7 @@ public sealed class BatchTests
     public async Task IndexesOfEveryModuleAgreeToTheLastShadowRowAsync()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE doc(id INTEGER PRIMARY KEY, body)",
             "CREATE VIRTUAL TABLE f5 USING fts5(body, content=doc, content_rowid=id); "
                 + "CREATE VIRTUAL TABLE f4 USING fts4(body)",
@@ -315,6 +326,7 @@ public sealed class BatchTests
     public async Task ACommandToAFullTextIndexLeavesTheLastRowidAsItWasAsync(string module)
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             [
                 TestDatabase.Request($"CREATE VIRTUAL TABLE f USING {module}(x)"),
                 TestDatabase.Request("INSERT INTO f(rowid, x) VALUES (4, 'a b'), (9, 'c')"),
@@ -375,68 +387,74 @@ public sealed class BatchTests
         ];
         for (ulong seed = 1; seed < TestTier.Size(quick: 4UL, all: 7UL, soak: 12UL); seed++)
         {
-            await Agreement.OfAsync(script, seed);
+            await Agreement.OfAsync(ReplicationMode.Statements, script, seed);
         }
     }
 
     [Fact]
     public async Task SchemaChangesOfABatchAreUndoneWithTheirRequestAsync() =>
-        await Agreement.OfAsync([
-            TestDatabase.Request("CREATE TABLE t(x)"),
-            TestDatabase.Request("CREATE TABLE a(x); INSERT INTO a VALUES (1); INSERT INTO missing VALUES (1)") with
-            {
-                AllOrNothing = true,
-            },
-            TestDatabase.Request("SELECT * FROM a"),
-            TestDatabase.Request("CREATE TABLE a(y, z); INSERT INTO a VALUES (1, 2)"),
-            TestDatabase.Request(
-                "BEGIN; DROP TABLE t; CREATE TABLE t(other, columns); INSERT INTO t VALUES (1, 2); ROLLBACK; "
-                    + "INSERT INTO t VALUES (3)"
-            ),
-            TestDatabase.Request(
-                "ALTER TABLE a RENAME COLUMN z TO w; ALTER TABLE a ADD COLUMN v DEFAULT 7; "
-                    + "ALTER TABLE a RENAME TO b; SELECT * FROM b"
-            ),
-            TestDatabase.Request(
-                "CREATE VIEW q AS SELECT w + v AS s FROM b; ALTER TABLE b DROP COLUMN y; SELECT * FROM q"
-            ),
-            TestDatabase.Request(
-                "CREATE TABLE copy AS SELECT random() AS r, * FROM b; SELECT * FROM copy; DROP VIEW q; DROP TABLE b"
-            ),
-            TestDatabase.Request(
-                "SELECT type, name, tbl_name, sql FROM sqlite_master WHERE name NOT LIKE '\\_graft%' ESCAPE '\\'"
-            ),
-        ]);
+        await Agreement.OfAsync(
+            ReplicationMode.Statements,
+            [
+                TestDatabase.Request("CREATE TABLE t(x)"),
+                TestDatabase.Request("CREATE TABLE a(x); INSERT INTO a VALUES (1); INSERT INTO missing VALUES (1)") with
+                {
+                    AllOrNothing = true,
+                },
+                TestDatabase.Request("SELECT * FROM a"),
+                TestDatabase.Request("CREATE TABLE a(y, z); INSERT INTO a VALUES (1, 2)"),
+                TestDatabase.Request(
+                    "BEGIN; DROP TABLE t; CREATE TABLE t(other, columns); INSERT INTO t VALUES (1, 2); ROLLBACK; "
+                        + "INSERT INTO t VALUES (3)"
+                ),
+                TestDatabase.Request(
+                    "ALTER TABLE a RENAME COLUMN z TO w; ALTER TABLE a ADD COLUMN v DEFAULT 7; "
+                        + "ALTER TABLE a RENAME TO b; SELECT * FROM b"
+                ),
+                TestDatabase.Request(
+                    "CREATE VIEW q AS SELECT w + v AS s FROM b; ALTER TABLE b DROP COLUMN y; SELECT * FROM q"
+                ),
+                TestDatabase.Request(
+                    "CREATE TABLE copy AS SELECT random() AS r, * FROM b; SELECT * FROM copy; DROP VIEW q; DROP TABLE b"
+                ),
+                TestDatabase.Request(
+                    "SELECT type, name, tbl_name, sql FROM sqlite_master WHERE name NOT LIKE '\\_graft%' ESCAPE '\\'"
+                ),
+            ]
+        );
 
     [Fact]
     public async Task ValuesOfEveryKindComeBackAsTheyWentInAsync() =>
-        await Agreement.OfAsync([
-            TestDatabase.Request("CREATE TABLE t(a, r REAL, i INTEGER, s TEXT, n NUMERIC)"),
-            .. new[]
-            {
-                SqlValue.Null,
-                SqlValue.FromInteger(long.MinValue),
-                SqlValue.FromInteger(long.MaxValue),
-                SqlValue.FromReal(double.NaN),
-                SqlValue.FromReal(double.PositiveInfinity),
-                SqlValue.FromReal(double.NegativeInfinity),
-                SqlValue.FromReal(-0.0),
-                SqlValue.FromReal(5e-324),
-                SqlValue.FromReal(double.MaxValue),
-                SqlValue.FromText(""),
-                SqlValue.FromText("a\0b"),
-                SqlValue.FromText(new byte[] { 0xFF, 0xC3, 0x28, 0xED, 0xA0, 0x80 }),
-                SqlValue.FromBlob(default),
-                SqlValue.FromBlob(new byte[] { 0, 1, 255 }),
-                SqlValue.Zeros(300),
-                SqlValue.FromText("1e400"),
-            }.Select(static value =>
-                TestDatabase.Request(
-                    "INSERT INTO t VALUES (?1, ?1, ?1, ?1, ?1) RETURNING *, typeof(a), length(a), quote(s), "
-                        + "a + 0, r || ''",
-                    value
-                )
-            ),
-            TestDatabase.Request("SELECT * FROM t ORDER BY a, rowid"),
-        ]);
+        await Agreement.OfAsync(
+            ReplicationMode.Statements,
+            [
+                TestDatabase.Request("CREATE TABLE t(a, r REAL, i INTEGER, s TEXT, n NUMERIC)"),
+                .. new[]
+                {
+                    SqlValue.Null,
+                    SqlValue.FromInteger(long.MinValue),
+                    SqlValue.FromInteger(long.MaxValue),
+                    SqlValue.FromReal(double.NaN),
+                    SqlValue.FromReal(double.PositiveInfinity),
+                    SqlValue.FromReal(double.NegativeInfinity),
+                    SqlValue.FromReal(-0.0),
+                    SqlValue.FromReal(5e-324),
+                    SqlValue.FromReal(double.MaxValue),
+                    SqlValue.FromText(""),
+                    SqlValue.FromText("a\0b"),
+                    SqlValue.FromText(new byte[] { 0xFF, 0xC3, 0x28, 0xED, 0xA0, 0x80 }),
+                    SqlValue.FromBlob(default),
+                    SqlValue.FromBlob(new byte[] { 0, 1, 255 }),
+                    SqlValue.Zeros(300),
+                    SqlValue.FromText("1e400"),
+                }.Select(static value =>
+                    TestDatabase.Request(
+                        "INSERT INTO t VALUES (?1, ?1, ?1, ?1, ?1) RETURNING *, typeof(a), length(a), quote(s), "
+                            + "a + 0, r || ''",
+                        value
+                    )
+                ),
+                TestDatabase.Request("SELECT * FROM t ORDER BY a, rowid"),
+            ]
+        );
 }

@@ -4,7 +4,6 @@ namespace Graft.Sqlite.Tests;
 /// Covers SQL that makes other systems' replicas diverge or changes meaning there. All Graft nodes must agree with each
 /// other, and with plain SQLite given the same time and random seed.
 /// </summary>
-[Trait(TestReplication.Trait, TestReplication.Statements)]
 public sealed class DivergenceTests
 {
     private const string Many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 20) ";
@@ -29,6 +28,7 @@ public sealed class DivergenceTests
     [InlineData("hex(randomblob(random() & 15))")]
     public async Task Randomness_and_time_come_from_the_entry(string expression) =>
         await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(id INTEGER PRIMARY KEY, x)",
             $"INSERT INTO t(x) VALUES ({expression}), ({expression})",
             $"UPDATE t SET x={expression} WHERE id=1",
@@ -43,6 +43,7 @@ public sealed class DivergenceTests
     public async Task Modern_sql_features_behave_as_in_sqlite()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(id INTEGER PRIMARY KEY, doc TEXT NOT NULL, at INT DEFAULT (unixepoch())) STRICT; "
                 + "CREATE TABLE u(id INT, CHECK (id IS NOT \"none\"))",
             "INSERT INTO t(doc) VALUES ('{\"a\":[1,2]}'), (json_set('{}', '$.a', unixepoch('now', '+1 day')))",
@@ -61,7 +62,7 @@ public sealed class DivergenceTests
     public async Task A_text_with_a_locale_goes_into_a_full_text_index_and_nowhere_else()
     {
         const string Marked = "fts5_locale('en_US', 'a word')";
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync(
             "CREATE TABLE t(x); CREATE VIRTUAL TABLE f USING fts5(x, locale=1);"
                 + "CREATE VIRTUAL TABLE g USING fts4(x)"
@@ -102,7 +103,7 @@ public sealed class DivergenceTests
     [InlineData("SELECT /* as it is */ fts5_locale('en', rtrim(name)) FROM sqlite_schema", true)]
     public async Task The_random_bytes_of_a_locale_are_never_stored(string rows, bool isTaken)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync(
             "CREATE VIRTUAL TABLE f USING fts5(x, locale=1); CREATE VIEW v AS SELECT fts5_locale('en', 'a') x"
         );
@@ -120,7 +121,7 @@ public sealed class DivergenceTests
     [Fact]
     public async Task A_vacuum_fails_with_the_same_message_on_all_nodes()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(a, b AS (RAISE(IGNORE)) STORED)");
 
         SqlAnswer answer = await database.ExecuteAsync("VACUUM");
@@ -151,9 +152,16 @@ public sealed class DivergenceTests
             ),
         ];
         string[] all = [.. texts, Tree, string.Join("; ", [.. texts, Tree, "INSERT INTO ffts4 VALUES ('more')"])];
-        foreach ((SqlRules rules, string made) in RuleSets.All.SelectMany(_ => all, ValueTuple.Create))
+        foreach (
+            (SqlRules rules, string made) in TestDatabase.StatementRuleSets.SelectMany(_ => all, ValueTuple.Create)
+        )
         {
-            await using TestDatabase database = await TestDatabase.OpenAsync(options => options with { Rules = rules });
+            await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, options =>
+                options with
+                {
+                    Rules = rules,
+                }
+            );
             await database.ExecuteAsync("CREATE TABLE t(a UNIQUE); INSERT INTO t VALUES (1)");
             SqlRequest request = TestDatabase.Request(sql.Replace("{0}", made, StringComparison.Ordinal));
             bool isOne = !sql.StartsWith("BEGIN", StringComparison.Ordinal);
@@ -180,7 +188,7 @@ public sealed class DivergenceTests
     public async Task An_error_depends_on_nothing_that_a_connection_has_done_before()
     {
         const string Write = "UPDATE v SET a=1";
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(b); CREATE VIEW v AS SELECT 0.1 COLLATE missing AS a, b FROM t");
 
         string first = TestDatabase.Text(await database.ExecuteAsync(Write));
@@ -204,7 +212,7 @@ public sealed class DivergenceTests
 
         async Task<string> AnswerAsync(bool isRead)
         {
-            await using TestDatabase database = await TestDatabase.OpenAsync();
+            await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
             await database.ExecuteAsync(
                 "CREATE TABLE t(a, b, c); CREATE VIEW v AS SELECT 0.1 COLLATE missing AS a, b FROM t GROUP BY b;"
                     + "CREATE TRIGGER g INSTEAD OF DELETE ON v BEGIN SELECT 1; END"
@@ -226,7 +234,7 @@ public sealed class DivergenceTests
     [InlineData("sin(1)")]
     public async Task Platform_dependent_math_is_allowed_only_in_queries(string expression)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync("CREATE TABLE t(x)");
 
         Assert.Contains(
@@ -240,15 +248,18 @@ public sealed class DivergenceTests
     [Fact]
     public async Task A_bound_now_parameter_uses_the_entrys_time()
     {
-        string[] answers = await Agreement.OfAsync([
-            TestDatabase.Request("CREATE TABLE t(x)"),
-            TestDatabase.Request(
-                "INSERT INTO t VALUES (datetime(?)), (hex(randomblob(?)))",
-                SqlValue.FromText("now"),
-                SqlValue.FromInteger(6)
-            ),
-            TestDatabase.Request("SELECT x FROM t WHERE rowid=1"),
-        ]);
+        string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
+            [
+                TestDatabase.Request("CREATE TABLE t(x)"),
+                TestDatabase.Request(
+                    "INSERT INTO t VALUES (datetime(?)), (hex(randomblob(?)))",
+                    SqlValue.FromText("now"),
+                    SqlValue.FromInteger(6)
+                ),
+                TestDatabase.Request("SELECT x FROM t WHERE rowid=1"),
+            ]
+        );
         Assert.Equal("'2026-01-02 03:04:07'", answers[2]);
     }
 
@@ -256,6 +267,7 @@ public sealed class DivergenceTests
     public async Task OrderByRandomChoosesTheSameRowsAsync()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(x)",
             $"{Many} INSERT INTO t SELECT i FROM n ORDER BY random()",
             "DELETE FROM t WHERE x IN (SELECT x FROM t ORDER BY random() LIMIT 4)",
@@ -269,6 +281,7 @@ public sealed class DivergenceTests
     public async Task DefaultsAreComputedForEachRowAsync()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(id INTEGER PRIMARY KEY, at DEFAULT CURRENT_TIMESTAMP, made DEFAULT (datetime('now')), r "
                 + "DEFAULT (random()), b DEFAULT (randomblob(4)))",
             "INSERT INTO t(id) VALUES (1), (2)",
@@ -282,6 +295,7 @@ public sealed class DivergenceTests
     public async Task TriggersAndViewsAreNotFrozenWhenTheyAreMadeAsync()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(id INTEGER PRIMARY KEY, r); CREATE TABLE log(at DEFAULT (strftime('%f')), r)",
             "CREATE TRIGGER tr AFTER INSERT ON t BEGIN UPDATE t SET r=random() WHERE id=new.id; "
                 + "INSERT INTO log(r) SELECT r FROM t ORDER BY random(); END",
@@ -300,6 +314,7 @@ public sealed class DivergenceTests
     public async Task Insert_from_select_generates_random_values_for_each_row()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(r, b)",
             $"{Many} INSERT INTO t SELECT random(), randomblob(8) FROM n",
             "SELECT count(DISTINCT r), count(DISTINCT b) FROM t"
@@ -311,6 +326,7 @@ public sealed class DivergenceTests
     public async Task EveryStatementOfATextIsRunAsync()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(x)",
             "INSERT INTO t VALUES (random()); INSERT INTO t VALUES (date('now')); ; /* c */ INSERT INTO t VALUES (3);",
             "SELECT count(*) FROM t"
@@ -328,7 +344,7 @@ public sealed class DivergenceTests
     [InlineData("CREATE INDEX i ON t(changes())")]
     public async Task Indexes_and_generated_columns_reject_nondeterminism(string sql)
     {
-        string[] answers = await Agreement.OfAsync("CREATE TABLE t(a)", sql);
+        string[] answers = await Agreement.OfAsync(ReplicationMode.Statements, "CREATE TABLE t(a)", sql);
         Assert.Contains("non-deterministic", answers[1], StringComparison.Ordinal);
     }
 
@@ -336,6 +352,7 @@ public sealed class DivergenceTests
     public async Task NowInAnIndexIsRefusedWhenARowIsWrittenAsync()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(a, CHECK (random() <> 5)); CREATE INDEX i ON t(datetime(a))",
             "INSERT INTO t VALUES ('now')",
             "INSERT INTO t VALUES ('2001-01-01')",
@@ -349,6 +366,7 @@ public sealed class DivergenceTests
     public async Task LocalTimeIsUtcOnEachMachineAsync()
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(a, b DEFAULT (datetime('now', 'localtime')), c); CREATE TRIGGER r AFTER INSERT ON t "
                 + "BEGIN UPDATE t SET c=strftime('%s', 'now', 'localtime') WHERE rowid=new.rowid; END",
             "INSERT INTO t(a) VALUES (datetime('now'))",
@@ -365,6 +383,7 @@ public sealed class DivergenceTests
     {
         const string State = "SELECT changes(), total_changes(), last_insert_rowid()";
         string[] answers = await Agreement.OfItemsAsync(
+            ReplicationMode.Statements,
             State,
             "CREATE TABLE t(id INTEGER PRIMARY KEY, x DEFAULT (changes() || '/' || total_changes() || '/' || "
                 + "last_insert_rowid()))",
@@ -416,7 +435,7 @@ public sealed class DivergenceTests
         }
 
         script.Add(TestDatabase.Request("SELECT count(*) FROM t"));
-        string[] answers = await Agreement.OfAsync([.. script]);
+        string[] answers = await Agreement.OfAsync(ReplicationMode.Statements, [.. script]);
         Assert.Contains(answers, static answer => answer.StartsWith("refused", StringComparison.Ordinal));
         Assert.Contains(answers, static answer =>
             answer.StartsWith("changed", StringComparison.Ordinal)
@@ -427,20 +446,23 @@ public sealed class DivergenceTests
     [Fact]
     public async Task AllOrNothingHoldsWhenAStatementCannotBePreparedAsync()
     {
-        string[] answers = await Agreement.OfAsync([
-            TestDatabase.Request("CREATE TABLE t(x)"),
-            TestDatabase.Request(
-                "INSERT INTO t VALUES (1); INSERT INTO missing VALUES (1); INSERT INTO t VALUES (2)"
-            ) with
-            {
-                AllOrNothing = true,
-            },
-            TestDatabase.Request("INSERT INTO t VALUES (3); SELEKT; INSERT INTO t VALUES (4)") with
-            {
-                AllOrNothing = true,
-            },
-            TestDatabase.Request("SELECT count(*) FROM t"),
-        ]);
+        string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
+            [
+                TestDatabase.Request("CREATE TABLE t(x)"),
+                TestDatabase.Request(
+                    "INSERT INTO t VALUES (1); INSERT INTO missing VALUES (1); INSERT INTO t VALUES (2)"
+                ) with
+                {
+                    AllOrNothing = true,
+                },
+                TestDatabase.Request("INSERT INTO t VALUES (3); SELEKT; INSERT INTO t VALUES (4)") with
+                {
+                    AllOrNothing = true,
+                },
+                TestDatabase.Request("SELECT count(*) FROM t"),
+            ]
+        );
         Assert.Equal("0", answers[3]);
     }
 
@@ -448,6 +470,7 @@ public sealed class DivergenceTests
     public async Task Autoincrement_continues_from_its_last_value()
     {
         string[] answers = await Agreement.OfItemsAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT, x UNIQUE)",
             "INSERT INTO t(x) VALUES (1), (2); DELETE FROM t",
             "INSERT INTO t(x) VALUES (3); INSERT INTO t(x) VALUES (3); INSERT OR REPLACE INTO t(x) VALUES (3)",
@@ -478,6 +501,7 @@ public sealed class DivergenceTests
     public async Task TheHighestRowidIsRefusedWhereverItComesFromAsync(string sql)
     {
         string[] answers = await Agreement.OfAsync(
+            ReplicationMode.Statements,
             "CREATE TABLE t(x); CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT); CREATE TABLE fires(x)",
             "CREATE TRIGGER tr AFTER INSERT ON fires BEGIN INSERT INTO t(rowid, x) VALUES "
                 + "(9223372036854775807, 1); END",

@@ -25,7 +25,7 @@ public sealed class PageForkTests : IDisposable
     [Fact]
     public void A_fork_sees_its_own_writes_and_sees_later_commits_only_after_a_renewal()
     {
-        using IFork fork = _forks.Take();
+        using PageFork fork = _forks.Take();
         using var session = new WriterSession(fork.Open(), fork.Factory);
         _database.Commit("UPDATE t SET b='new'");
 
@@ -43,7 +43,7 @@ public sealed class PageForkTests : IDisposable
     [Fact]
     public void A_large_transaction_spills_and_its_fork_is_not_reused()
     {
-        using IFork fork = _forks.Take();
+        using PageFork fork = _forks.Take();
         using var session = new WriterSession(fork.Open(), fork.Factory);
         session.Connection.Execute("PRAGMA cache_size=10");
 
@@ -62,7 +62,7 @@ public sealed class PageForkTests : IDisposable
     [InlineData(true)]
     public void A_fork_is_lost_when_its_pin_is_cancelled_or_its_store_is_closed(bool closesStore)
     {
-        using IFork fork = _forks.Take();
+        using PageFork fork = _forks.Take();
         using var session = new WriterSession(fork.Open(), fork.Factory);
 
         _pins[0].IsCancelled = !closesStore;
@@ -79,7 +79,7 @@ public sealed class PageForkTests : IDisposable
     [Fact]
     public void A_fork_is_not_renewed_by_the_store_of_another_generation()
     {
-        using IFork fork = _forks.Take();
+        using PageFork fork = _forks.Take();
         using var other = new PageForkStore(_database.Files, NewPin, space: null);
 
         Assert.False(other.TryRenew(fork));

@@ -1,7 +1,6 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests scans that are long enough to read several pages at once.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class ReadAheadTests
 {
     [Fact]

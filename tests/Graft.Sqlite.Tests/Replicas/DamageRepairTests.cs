@@ -6,7 +6,6 @@ using Graft.Tests;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests that a node repairs a damaged database without a restart. "a" is the first leader.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class DamageRepairTests
 {
     private const long DiskBytes = 1 << 30;

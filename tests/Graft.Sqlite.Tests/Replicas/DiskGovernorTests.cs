@@ -4,7 +4,6 @@ using System.IO.Pipelines;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests the disk space of quorums, backups and loads. Sizes are in units of the test cluster.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class DiskGovernorTests
 {

@@ -3,7 +3,6 @@ using Graft.Consensus;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests that nodes reclaim disk space by themselves. Sizes are in units of the test cluster.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class FiniteDiskTests
 {

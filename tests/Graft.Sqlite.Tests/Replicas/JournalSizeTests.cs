@@ -1,6 +1,5 @@
 namespace Graft.Sqlite.Tests;
 
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class JournalSizeTests
 {
     [Theory]

@@ -65,7 +65,7 @@ public sealed class ModeChangeTests
     [Fact]
     public async Task An_earlier_release_refuses_a_switched_directory_and_keeps_the_markerAsync()
     {
-        const string Marker = "state-0000000000000002.db";
+        const string Marker = "state-0000000000000001.db";
         await using DrivenReplica replica = await DrivenReplica.CreateAsync(ReplicationMode.Effects);
         SimulatedDisk disk = replica.Disk.Fork();
         disk.Kill();

@@ -176,7 +176,6 @@ public sealed class AnswersInPiecesTests
         );
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public void A_slow_consumer_does_not_delay_checkpoints() =>
         Play(
             static async (world, at) =>
@@ -201,7 +200,8 @@ public sealed class AnswersInPiecesTests
                 }
 
                 Assert.Equal(4000, rows);
-            }
+            },
+            isUnconverted: true
         );
 
     private static SqlQuery Query(string sql) =>
@@ -222,14 +222,18 @@ public sealed class AnswersInPiecesTests
         return pieces;
     }
 
-    private static void Play(Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story) =>
+    private static void Play(
+        Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story,
+        bool isUnconverted = false
+    ) =>
         ClusterTests.Play(
             async (world, at) =>
             {
                 await world.StartThreeAsync();
                 await ExecuteAsync(at("a"), $"{Schema}; {Rows}");
                 await story(world, at);
-            }
+            },
+            isUnconverted: isUnconverted
         );
 
     private static async Task ExecuteAsync(SqliteDatabase database, string sql) =>

@@ -4,7 +4,6 @@ using static Graft.Sqlite.Tests.LockCluster;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>A commit by reference takes effect exactly once, whichever node receives it.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class CommitReferenceTests
 {

@@ -6,7 +6,6 @@ using static Graft.Sqlite.Tests.LockCluster;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>The times that writes store follow the commit order, although the nodes' clocks differ.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class CommitTimeTests
 {

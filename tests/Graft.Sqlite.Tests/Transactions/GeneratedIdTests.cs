@@ -1,7 +1,7 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests database-generated row IDs in interactive transactions.</summary>
-public sealed class GeneratedIdTests
+public class GeneratedIdTests : BothModesTests
 {
     private const string Schema = """
         CREATE TABLE t(id INTEGER PRIMARY KEY, a UNIQUE, b DEFAULT 7);
@@ -191,7 +191,7 @@ public sealed class GeneratedIdTests
     public async Task Twenty_concurrent_transactions_commit_on_the_first_try()
     {
         const int Clients = 20;
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync(
             "CREATE TABLE parent(id INTEGER PRIMARY KEY AUTOINCREMENT, name); CREATE TABLE child(id INTEGER PRIMARY "
                 + "KEY, parent REFERENCES parent, name); INSERT INTO parent(name) VALUES ('first')"
@@ -488,9 +488,9 @@ public sealed class GeneratedIdTests
         );
     }
 
-    private static async Task<TestDatabase> OpenAsync()
+    private async Task<TestDatabase> OpenAsync()
     {
-        TestDatabase database = await TestDatabase.OpenAsync();
+        TestDatabase database = await TestDatabase.OpenAsync(Mode);
         Assert.Null((await database.ExecuteAsync(Schema)).FirstFailure);
         return database;
     }

@@ -9,7 +9,7 @@ namespace Graft.Sqlite.Tests;
 /// difference in results would make a transaction impossible to commit.
 /// </summary>
 /// <remarks><c>GRAFT_SQL_SCRIPTS</c> and <c>GRAFT_SQL_SEED</c> work as in <see cref="GeneratedScriptTests"/>.</remarks>
-public sealed class GeneratedTransactionTests
+public class GeneratedTransactionTests : BothModesTests
 {
     [Fact]
     [Trait("Tier", "All")]
@@ -26,12 +26,12 @@ public sealed class GeneratedTransactionTests
         Assert.True(committed > 0, "No transaction was committed.");
     }
 
-    private static async Task<int> RunAsync(ulong seed)
+    private async Task<int> RunAsync(ulong seed)
     {
         var random = new SeededRandom(seed);
         SqlRequest[] script = new ScriptDraws(new SeededRandom(seed)).Script()[1..];
-        await using TestDatabase database = await TestDatabase.OpenAsync();
-        await using TestDatabase other = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
+        await using TestDatabase other = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync($"{ScriptDraws.Schema}; CREATE TABLE apart(x)");
         await other.ExecuteAsync($"{ScriptDraws.Schema}; CREATE TABLE apart(x)");
         var ids = new GeneratedIds();

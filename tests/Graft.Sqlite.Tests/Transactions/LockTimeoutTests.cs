@@ -5,7 +5,6 @@ using static Graft.Sqlite.Tests.LockCluster;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Short lock timeouts over a slow link. Like SQLite's busy timeout, they apply only to a held lock.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class LockTimeoutTests
 {

@@ -141,6 +141,28 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
+    public void The_pages_that_an_open_transaction_retains_are_reported() =>
+        Play(
+            static async (_, at) =>
+            {
+                SqliteDatabase database = at("a");
+                await ExecuteAsync(database, Schema);
+                SqlTransaction transaction = await database.BeginAsync(LockCluster.Optimistic);
+                Assert.Equal("0", await TextAsync(transaction, "SELECT count(*) FROM parent"));
+
+                for (int i = 0; i < 3; i++)
+                {
+                    await ExecuteAsync(database, "INSERT INTO parent(name) VALUES (randomblob(50000))");
+                    await TextAsync(database, "SELECT count(*) FROM parent");
+                }
+
+                Assert.InRange(database.Machine.OpenTransactions.SavedBytes, 100_000, 300_000);
+                await transaction.RollbackAsync();
+                Assert.Equal(0, database.Machine.OpenTransactions.SavedBytes);
+            }
+        );
+
+    [Fact]
     [Trait("Tier", "All")]
     public void Abandoned_transactions_are_cleaned_up_after_their_deadline() =>
         Play(
@@ -209,37 +231,6 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
-    [Trait("Tier", "All")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
-    public void A_long_transaction_does_not_delay_checkpoints() =>
-        Play(
-            static async (world, at) =>
-            {
-                await ExecuteAsync(at("a"), Schema);
-                SqliteDatabase database = at("a");
-                await using SqlTransaction transaction = await database.BeginAsync(
-                    new SqlTransactionOptions { IdleMax = TimeSpan.FromMinutes(5) }
-                );
-                Assert.Equal("0", await TextAsync(transaction, "SELECT count(*) FROM parent"));
-                long longest = 0;
-                for (int i = 0; i < 60; i++)
-                {
-                    await ExecuteAsync(
-                        database,
-                        "DELETE FROM parent; INSERT INTO parent(name) VALUES (randomblob(1000000))"
-                    );
-                    longest = Math.Max(longest, database.Machine.WalBytes);
-                    await Task.Delay(TimeSpan.FromSeconds(1), world.World.Time, CancellationToken.None);
-                }
-
-                // The WAL is checkpointed whenever it reaches 16 MiB.
-                Assert.InRange(longest, 10 << 20, 20 << 20);
-                Assert.Equal("0", await TextAsync(transaction, "SELECT count(*) FROM parent"));
-                Assert.InRange(database.Machine.OpenTransactions.Oldest.TotalSeconds, 60, 70);
-            }
-        );
-
-    [Fact]
     public async Task A_transaction_ends_with_a_conflict_when_the_database_is_replaced()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -260,7 +251,6 @@ public sealed class OpenTransactionTests
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task A_vacuum_aborts_a_transaction_that_only_reads_as_documented()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
@@ -528,7 +518,6 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public void Temporary_objects_end_with_their_transaction_which_needs_no_log_entry() =>
         Play(
             static async (world, at) =>

@@ -8,7 +8,6 @@ using static Graft.Sqlite.Tests.LockCluster;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests that planned restarts and leadership transfers let transactions finish.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class PlannedChangeTests
 {

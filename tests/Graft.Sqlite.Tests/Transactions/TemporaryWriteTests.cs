@@ -4,7 +4,6 @@ using static Graft.Sqlite.Tests.LockCluster;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Statements that write only temporary objects neither take the write lock nor wait for it.</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class TemporaryWriteTests
 {
@@ -129,7 +128,7 @@ public sealed class TemporaryWriteTests
             }
         );
 
-    private static SqlConnection Connect(SqliteDatabase node, bool isRemote) =>
+    internal static SqlConnection Connect(SqliteDatabase node, bool isRemote) =>
         new(new Backend(node, isRemote), new ConnectionMemory());
 
     private static async Task SendAsync(SqlConnection connection, params string[] statements)

@@ -55,7 +55,7 @@ internal sealed class TestTransaction : IDisposable
             await database.FileAsync(),
             change?.Invoke(head) ?? head,
             rights,
-            rules ?? RuleSets.Newest
+            rules ?? (database.ReplicatesEffects ? RuleSets.Newest : RuleSets.LastForStatements)
         );
     }
 

@@ -3,7 +3,7 @@ namespace Graft.Sqlite.Tests;
 /// <summary>
 /// Tests functions whose results may differ between nodes, used in the queries of an interactive transaction.
 /// </summary>
-public sealed class ToldResultTests
+public class ToldResultTests : BothModesTests
 {
     private const string Items =
         "CREATE TABLE item(id INTEGER PRIMARY KEY, name, x);"
@@ -16,7 +16,7 @@ public sealed class ToldResultTests
     [InlineData("SELECT 'a' REGEXP '('", "error")]
     public async Task A_query_may_use_node_dependent_functions_and_commit(string sql, string rows)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync(Items);
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
 
@@ -32,7 +32,7 @@ public sealed class ToldResultTests
     [Fact]
     public async Task Rerun_calls_use_the_recorded_results()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync(Items);
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
         Assert.Equal("9", transaction.Execute("SELECT pow(x, 2) FROM item WHERE id=2"));
@@ -48,7 +48,7 @@ public sealed class ToldResultTests
     [Fact]
     public async Task AnotherArgumentIsAConflictAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(Mode);
         await database.ExecuteAsync(Items);
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
         Assert.Equal("1", transaction.Execute("SELECT count(*) FROM item WHERE pow(x, 2) > 5"));
@@ -63,10 +63,9 @@ public sealed class ToldResultTests
     [InlineData("DELETE FROM item WHERE name REGEXP '^a'")]
     [InlineData("INSERT INTO item(x) SELECT sin(x) FROM item")]
     [InlineData("INSERT INTO item(x) VALUES (1) RETURNING pow(x, 2)")]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Writes_cannot_use_node_dependent_functions(string sql)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
+        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
         await database.ExecuteAsync(Items);
         using TestTransaction transaction = await TestTransaction.BeginAsync(database);
         Assert.Equal("4", transaction.Execute("SELECT pow(2, 2)"));

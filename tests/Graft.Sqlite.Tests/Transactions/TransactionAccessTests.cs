@@ -31,7 +31,6 @@ public sealed class TransactionAccessTests
     }
 
     [Theory]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     [InlineData("CREATE TEMP VIEW v AS SELECT * FROM secret")]
     [InlineData("CREATE TEMP TRIGGER r AFTER INSERT ON t BEGIN DELETE FROM secret; END")]
     [InlineData("CREATE TRIGGER temp.r AFTER INSERT ON t BEGIN DELETE FROM secret; END")]

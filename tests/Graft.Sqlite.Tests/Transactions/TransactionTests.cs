@@ -1,7 +1,7 @@
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests interactive transactions: calls run on a copy, and every node replays them at commit.</summary>
-public sealed class TransactionTests
+public class TransactionTests : BothModesTests
 {
     private const string Accounts =
         "CREATE TABLE account(id INTEGER PRIMARY KEY, owner TEXT, balance INTEGER);"
@@ -305,7 +305,7 @@ public sealed class TransactionTests
     [Fact]
     public void Later_calls_inherit_a_raised_value_limit()
     {
-        using var database = new ForkedDatabase();
+        using var database = new WriterDatabase();
         using var executor = new EntryExecutor(database.Writer);
         TransactionCall[] calls = [Call("SELECT 1"), Call("SELECT length(hex(zeroblob(10000)))"), Call("SELECT 1")];
         var head = new TransactionHead(TestDatabase.Start, 1, SqlRequest.DefaultStepBudget, ForeignKeysOff: false);
@@ -473,7 +473,7 @@ public sealed class TransactionTests
         ReadOnlyMemory<byte>[] together = await database.ApplyCommandsAsync(commands);
         await database.CommitAsync();
 
-        await using TestDatabase other = await TestDatabase.OpenAsync();
+        await using TestDatabase other = await TestDatabase.OpenAsync(Mode);
         await other.RestoreAsync(image, index);
         var apart = new List<ReadOnlyMemory<byte>>();
         foreach (ReadOnlyMemory<byte> each in commands)
@@ -507,7 +507,7 @@ public sealed class TransactionTests
             );
         }
 
-        await using TestDatabase old = await TestDatabase.OpenAsync(static options =>
+        await using TestDatabase old = await TestDatabase.OpenAsync(Mode, static options =>
             options with
             {
                 Rules = RuleSets.First,
@@ -539,9 +539,9 @@ public sealed class TransactionTests
         Assert.Null((await database.ExecuteAsync("INSERT INTO note VALUES (1, 'goes on')")).FirstFailure);
     }
 
-    private static async Task<TestDatabase> OpenAsync()
+    private async Task<TestDatabase> OpenAsync()
     {
-        TestDatabase database = await TestDatabase.OpenAsync();
+        TestDatabase database = await TestDatabase.OpenAsync(Mode);
         Assert.Null((await database.ExecuteAsync(Accounts)).FirstFailure);
         return database;
     }

@@ -6,7 +6,6 @@ using static Graft.Sqlite.Tests.LockCluster;
 namespace Graft.Sqlite.Tests;
 
 /// <summary>The write lock in a cluster of the leader "a" and the followers "b" and "c".</summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 [Trait("Tier", "All")]
 public sealed class WriteLockTests
 {

@@ -8,7 +8,6 @@ namespace Graft.Sqlite.Tests;
 /// Executes the log of generated requests and transactions again. The leader commits a transaction that holds the write
 /// lock without a replay, and its connection has also run work that the log doesn't contain.
 /// </summary>
-[Trait(TestReplication.Trait, TestReplication.Effects)]
 public sealed class ReexecutionPropertyTests
 {
     private static readonly string[] Stateful =
