@@ -175,10 +175,6 @@ public sealed partial class SqliteStateMachine
     private bool HasSpaceForUpgrade =>
         EngineConfig.NeedsNoCopy || _services.Space is not { } space || space.HasSpaceFor(DatabaseBytes);
 
-    /// <summary>Whether requests may carry a <see cref="ConnectionState"/>.</summary>
-    internal bool CarriesConnections =>
-        Replication == ReplicationMode.Effects && EngineConfig.Current.Rules.CarriesConnections;
-
     /// <inheritdoc cref="StatisticsSchedule.OnShortLoad"/>
     internal void OnShortLoad() => _services.Upkeep.Statistics.OnShortLoad();
 }

@@ -128,7 +128,10 @@ public class ApplyTests : BothModesTests
         Assert.Equal("changed 1 last 1", TestDatabase.Text(answers[0]));
         Assert.IsType<SqlFailure>(answers[1].Results[1]);
         Assert.Equal(3, answers[1].Results.Count);
-        Assert.Equal("1\n2\n3\n4", await database.RowsAsync("SELECT a FROM t ORDER BY a"));
+        Assert.Equal(
+            Newest.AbortsFailedTransactions ? "1\n2\n3\n4" : "1\n2\n3\n4\n6",
+            await database.RowsAsync("SELECT a FROM t ORDER BY a")
+        );
     }
 
     [Fact]
@@ -164,12 +167,13 @@ public class ApplyTests : BothModesTests
             "BEGIN; INSERT INTO c VALUES (3); COMMIT; INSERT INTO p VALUES (3); COMMIT"
         );
         Assert.Equal(787, Assert.IsType<SqlFailure>(between.Results[2]).Code);
-        Assert.Equal("2", await database.RowsAsync("SELECT p FROM c ORDER BY p"));
+        string kept = Newest.AbortsFailedTransactions ? "2" : "2\n3";
+        Assert.Equal(kept, await database.RowsAsync("SELECT p FROM c ORDER BY p"));
         SqlAnswer open = (
             await database.ExecuteAsync(TestDatabase.Request("INSERT INTO c VALUES (9)") with { AllOrNothing = true })
         )[0];
         Assert.Equal(787, open.FirstFailure!.Code);
-        Assert.Equal("2", await database.RowsAsync("SELECT p FROM c ORDER BY p"));
+        Assert.Equal(kept, await database.RowsAsync("SELECT p FROM c ORDER BY p"));
     }
 
     [Fact]

@@ -28,7 +28,7 @@ public sealed class ClusterEngineConfigTests
     public async Task The_first_engine_proposal_wins_and_a_different_one_is_rejected()
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
-        Assert.Null((await database.AgreeAsync(database.Machine.Proposal)).Refusal);
+        Assert.Null((await database.AgreeAsync(SqlCommandCodec.Encode(database.Machine.InForce!))).Refusal);
         SqlAnswer other = await database.AgreeAsync(SqlCommandCodec.Encode(Another));
         Assert.Contains("9.9.9", other.Refusal!.Message, StringComparison.Ordinal);
         Assert.Contains(database.Machine.LibraryVersion, other.Refusal.Message, StringComparison.Ordinal);

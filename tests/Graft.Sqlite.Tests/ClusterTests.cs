@@ -460,15 +460,24 @@ public sealed class ClusterTests
     internal static void Play(
         Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story,
         ulong trailing = 10_000,
+        IWriterObserver? observer = null,
         SqliteExtension? extension = null,
         bool isUnconverted = false
-    ) => Play((world, at, _) => story(world, at), trailing, extension: extension, isUnconverted: isUnconverted);
+    ) =>
+        Play(
+            (world, at, _) => story(world, at),
+            trailing,
+            observer: observer,
+            extension: extension,
+            isUnconverted: isUnconverted
+        );
 
     internal static void Play(
         Func<MemoryCluster, Func<string, SqliteDatabase>, string, Task> story,
         ulong trailing = 10_000,
         SqlRules? rules = null,
         Func<string, SqlTimeZone>? zoneOf = null,
+        IWriterObserver? observer = null,
         SqliteExtension? extension = null,
         bool isUnconverted = false
     )
@@ -491,6 +500,7 @@ public sealed class ClusterTests
                             StatementRules = isUnconverted ? RuleSets.Seventh : null,
                             HoldsConversion = isUnconverted,
                             TimeZone = zoneOf?.Invoke(name),
+                            Observer = observer,
                             Extensions = extension is null ? [] : [extension],
                         }
                     );

@@ -228,7 +228,9 @@ public sealed class ReplayTests
                 vfs: null
             );
             IEnumerable<string> own = database
-                .OpenedWith.Select(static row => $"{Convert.ToHexString(row.Key.Span)} {Convert.ToHexString(row.Value!.Value.Span)}")
+                .OpenedWith.Select(static row =>
+                    $"{Convert.ToHexString(row.Key.Span)} {Convert.ToHexString(row.Value!.Value.Span)}"
+                )
                 .Concat(Own.SelectMany(sql => TableShape.Column(connection, sql)));
             return (
                 database.Machine.Durable,

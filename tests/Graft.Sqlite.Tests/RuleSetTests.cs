@@ -22,13 +22,13 @@ public sealed class RuleSetTests
     [Fact]
     public async Task ANewClusterBeginsWithTheNewestSetAsync()
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements);
-        Assert.Equal(FingerprintOf(RuleSets.Seventh).Value, database.InForce);
+        await using TestDatabase database = await TestDatabase.OpenAsync();
+        Assert.Equal(FingerprintOf(RuleSets.Newest).Value, database.InForce);
     }
 
     /// <summary>The files come from a stopped first-release node. Its last writes are only in the WAL.</summary>
     [Fact]
-    public async Task Data_of_the_first_release_opens_and_upgrades_to_the_newest_set()
+    public async Task Data_of_the_first_release_opens_and_upgrades_to_set_7()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), WrittenOnLinux);
         string root = TestDatabase.NewRoot();
@@ -68,7 +68,7 @@ public sealed class RuleSetTests
 
     /// <summary>The same for the second release. The third person was written by an interactive transaction.</summary>
     [Fact]
-    public async Task Data_of_the_second_release_opens_and_upgrades_to_the_newest_set()
+    public async Task Data_of_the_second_release_opens_and_upgrades_to_set_7()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), WrittenOnLinux);
         string root = TestDatabase.NewRoot();

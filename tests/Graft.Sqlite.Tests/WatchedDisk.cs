@@ -2,7 +2,7 @@ using Graft.Storage;
 
 namespace Graft.Sqlite.Tests;
 
-/// <summary>A disk wrapper that invokes a callback before each open and rename, and can wrap the opened files.</summary>
+/// <summary>A disk wrapper that invokes callbacks before opens and renames, and can wrap the opened files.</summary>
 internal sealed class WatchedDisk(IDisk disk) : IDisk
 {
     /// <summary>Called with the file's path.</summary>

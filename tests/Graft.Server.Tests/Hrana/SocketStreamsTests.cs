@@ -19,7 +19,6 @@ public sealed class SocketStreamsTests
     public async Task Only_the_first_use_of_a_stream_cannot_leave_an_unused_copy_or_trigger(string form)
     {
         await using SqliteServer server = await SqliteServer.StartAsync();
-        Assert.SkipUnless(server.Server.Database.Machine.CarriesConnections, "Needs temporary tables.");
         await server.Client.PostAsync("/db/execute", """["CREATE TABLE t AS SELECT 1 AS a"]""");
         HranaKind kind = Enum.Parse<HranaKind>(form);
         string[][] refused =

@@ -123,9 +123,7 @@ public sealed class SqlConnectionTests : IAsyncLifetime
         );
 
         Assert.Contains(
-            _server.Server.Database.Machine.CarriesConnections
-                ? "total_changes()2"
-                : "total_changes() is not supported",
+            "total_changes()2",
             answer.FirstFailure?.Message ?? await RunAsync("SELECT max(a) FROM t"),
             StringComparison.Ordinal
         );
@@ -183,7 +181,6 @@ public sealed class SqlConnectionTests : IAsyncLifetime
     [Fact]
     public async Task A_failed_script_reports_the_rollback_of_the_statements_that_it_held()
     {
-        Assert.SkipUnless(_server.Server.Database.Machine.CarriesConnections, "Needs temporary tables.");
         const string Script =
             "CREATE TEMP TABLE big AS SELECT printf('%.900000c', 'x') FROM t; DELETE FROM t; BEGIN; SELECT missing";
         await RunAsync("CREATE TABLE t(a); INSERT INTO t VALUES (1), (2), (3)");
@@ -198,7 +195,6 @@ public sealed class SqlConnectionTests : IAsyncLifetime
     [Fact]
     public async Task Temporary_objects_are_charged_until_they_are_dropped_or_their_connection_closes()
     {
-        Assert.SkipUnless(_server.Server.Database.Machine.CarriesConnections, "Needs temporary tables.");
         const string Fill = "CREATE TEMP TABLE big AS SELECT zeroblob(5000)";
         var budget = new MemoryBudget(4000);
         await RunAsync("CREATE TABLE t(a)");

@@ -25,7 +25,7 @@ internal sealed class StateClient(SqliteDatabase database)
     internal bool InTransaction => _transaction is not null;
 
     /// <summary>Runs a scenario on one node.</summary>
-    internal static void Play(string schema, Func<StateClient, Task> scenario) =>
+    internal static void Play(string schema, Func<StateClient, Task> scenario, IWriterObserver? observer = null) =>
         ClusterTests.Play(
             async (world, at) =>
             {
@@ -33,7 +33,8 @@ internal sealed class StateClient(SqliteDatabase database)
                 await world.StartAsync("a");
                 await new StateClient(at("a")).SucceedAsync(schema);
                 await scenario(new StateClient(at("a")));
-            }
+            },
+            observer: observer
         );
 
     /// <summary>Raises the limits of a simulated node, so that it accepts the parts of a large command.</summary>

@@ -87,7 +87,7 @@ internal static class Agreement
             return Texts(answers);
         }
 
-        using var plain = new PlainSqlite();
+        using var plain = new PlainSqlite(mode: mode);
         for (int i = 0; i < script.Length; i++)
         {
             byte[]? answer = plain.Run(script[i], (ulong)i + 1, SqlWire.DecodeAnswer(answers[i]));

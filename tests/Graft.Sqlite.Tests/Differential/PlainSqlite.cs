@@ -12,17 +12,22 @@ internal sealed class PlainSqlite : IDisposable
     private readonly ParameterBinder _binder = new(SqlErrors.Standard);
     private readonly SqlAnswerWriter _answer = new();
     private readonly SqlTokens _tokens = new(isExact: true);
+    private readonly bool _continues;
     private int _results;
     private bool _failed;
     private bool _hasStatistics;
     private bool _hasItemFailed;
+    private bool _saves;
 
     // The index of the result that began the transaction in which the last statement ran; null outside one.
     private int? _transactionStart;
 
     /// <summary>Opens a copy of a database file, or an empty database.</summary>
-    internal PlainSqlite(byte[]? file = null)
+    /// <param name="file">The file's bytes.</param>
+    /// <param name="mode">Statement entries use rule set 7, under which a request continues after an error.</param>
+    internal PlainSqlite(byte[]? file = null, ReplicationMode mode = ReplicationMode.Effects)
     {
+        _continues = mode == ReplicationMode.Statements;
         File.WriteAllBytes(DatabasePath, file ?? []);
         _factory = new ConnectionFactory(
             new Engine(SqliteLibrary.Load(null), foreignKeys: true, RuleSets.Newest),
@@ -72,7 +77,7 @@ internal sealed class PlainSqlite : IDisposable
         _session.Hooks.BeginEntry(TestDatabase.SeedOf(index));
         _session.ResetChanges();
         _answer.Begin(SqlFormat.CommandAnswerBytesMax);
-        (_results, _failed, _transactionStart) = (0, false, null);
+        (_results, _failed, _saves, _transactionStart) = (0, false, false, null);
         byte[] command = SqlWire.Encode(request);
         if (SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body) == SqlCommandKind.Vacuum)
         {
@@ -89,6 +94,13 @@ internal sealed class PlainSqlite : IDisposable
 
         while (!(_failed && head.AllOrNothing) && items.ReadItem())
         {
+            if (_continues)
+            {
+                _binder.Begin(ref items);
+                RunContinuing(items.Sql.Span, items.Item, head, answered);
+                continue;
+            }
+
             bool hasSurplus = head.BindStrictly && default(SurplusValues).AreIn(items);
             _binder.Begin(ref items);
             _hasItemFailed = false;
@@ -98,7 +110,7 @@ internal sealed class PlainSqlite : IDisposable
             }
             else
             {
-                RunText(items.Sql.Span, items.Item, answered);
+                RunText(items.Sql.Span, items.Item, answered, stopsAtError: true);
                 Assert.False(
                     head.BindStrictly && !_hasItemFailed && _binder.HasUnused(),
                     "SQLite left a value unused."
@@ -181,7 +193,18 @@ internal sealed class PlainSqlite : IDisposable
         return true;
     }
 
-    private void RunText(ReadOnlySpan<byte> sql, int item, SqlAnswer answered)
+    private void RunContinuing(ReadOnlySpan<byte> sql, int item, SqlCommandHead head, SqlAnswer answered)
+    {
+        _hasItemFailed = false;
+        RunText(sql, item, answered, stopsAtError: head.AllOrNothing);
+        EnforceKeys(true);
+        if (head.BindStrictly && !sql.Contains((byte)0) && !(_failed && head.AllOrNothing) && _binder.HasUnused())
+        {
+            Fail(item, ResultCode.Range, SqlErrors.Standard.TooManyParameterValues);
+        }
+    }
+
+    private void RunText(ReadOnlySpan<byte> sql, int item, SqlAnswer answered, bool stopsAtError)
     {
         if (sql.Contains((byte)0))
         {
@@ -189,7 +212,7 @@ internal sealed class PlainSqlite : IDisposable
             return;
         }
 
-        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !_hasItemFailed; )
+        for (ReadOnlySpan<byte> rest = sql; !rest.IsEmpty && !(_hasItemFailed && stopsAtError); )
         {
             SqlFailure? refused = _results < answered.Results.Count ? answered.Results[_results] as SqlFailure : null;
             bool isRefused =
@@ -214,7 +237,13 @@ internal sealed class PlainSqlite : IDisposable
                 if (isRefused && (statement is not null || code != ResultCode.Ok))
                 {
                     Fail(item, refused!.Code, refused.Message);
-                    return;
+                    if (
+                        refused.Message != SqlErrors.Standard.VacuumNotAlone
+                        && refused.Message != SqlErrors.Standard.ExplainInWrite
+                    )
+                    {
+                        return;
+                    }
                 }
                 else if (code != ResultCode.Ok)
                 {
@@ -223,7 +252,9 @@ internal sealed class PlainSqlite : IDisposable
                 }
                 else if (statement is not null)
                 {
-                    RunStatement(statement, item);
+                    bool isUndone =
+                        refused is not null && !stopsAtError && !ErrorClass.IsConflict(refused.Code, statement);
+                    RunStatement(statement, item, isUndone);
                 }
             }
 
@@ -235,12 +266,21 @@ internal sealed class PlainSqlite : IDisposable
     private void EnforceKeys(bool isOn) =>
         _session.Connection.Library.Configure(_session.Connection.Handle, 1002, isOn ? 1 : 0);
 
-    private void RunStatement(SqliteStatement statement, int item)
+    private void RunStatement(SqliteStatement statement, int item, bool needsSavepoint)
     {
         if (!_binder.TryBind(statement))
         {
             Fail(item, _binder.Code, _binder.Message ?? _session.Connection.Message);
             return;
+        }
+
+        // Inside a transaction, SQLite would keep the partial writes of such a statement (see FailedStatementTests).
+        bool isWithin = !_session.Connection.IsAutocommit && !statement.IsReadOnly;
+        _saves |= needsSavepoint && isWithin;
+        bool isSaved = _saves && isWithin;
+        if (isSaved)
+        {
+            _session.Single.Begin();
         }
 
         SqlAnswerMark mark = _answer.Mark();
@@ -262,6 +302,10 @@ internal sealed class PlainSqlite : IDisposable
             _answer.RollBack(mark);
             Fail(item, code, _session.Connection.Message);
             statement.Reset();
+            if (isSaved && !_session.Connection.IsAutocommit)
+            {
+                EndSavepoint(keep: ErrorClass.IsConflict(code, statement));
+            }
 
             // After a rollback, the state machine reloads the statistics if the request wrote them.
             bool isUndone =
@@ -287,6 +331,24 @@ internal sealed class PlainSqlite : IDisposable
         else
         {
             _answer.WriteChange(item, affected, lastRowId);
+        }
+
+        if (isSaved)
+        {
+            statement.Reset();
+            EndSavepoint(keep: true);
+        }
+    }
+
+    private void EndSavepoint(bool keep)
+    {
+        if (keep)
+        {
+            _session.Single.Release();
+        }
+        else
+        {
+            _session.Single.Undo();
         }
     }
 

@@ -29,7 +29,7 @@ public sealed class SwitchCommandTests
     [InlineData(true)]
     public async Task The_switch_also_agrees_on_the_engine_of_a_new_cluster_and_can_be_repeated(bool onlyIfNew)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync(ReplicationMode.Statements, agrees: false);
+        await using TestDatabase database = await TestDatabase.OpenAsync(agrees: false);
         byte[] command = database.Machine.SwitchCommand(onlyIfNew);
 
         await database.SwitchAsync(command);

@@ -35,10 +35,13 @@ public sealed class ReplayCorpusTests
     /// <summary>Old logs and archives contain these commands, and each node computes their results again.</summary>
     [Theory]
     [MemberData(nameof(SetsWithStatements))]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task Statement_entries_replay_as_they_did_in_the_release(int set)
     {
-        string[] differences = await CompareAsync($"rules-{set}-statements.gz", () => OpenAsync(set), Scripts);
+        string[] differences = await CompareAsync(
+            $"rules-{set}-statements.gz",
+            () => OpenAsync(ReplicationMode.Statements, set),
+            Scripts
+        );
 
         Assert.True(differences.Length == 0, Summarize(differences));
     }
@@ -46,26 +49,31 @@ public sealed class ReplayCorpusTests
     /// <summary>An undo executes old commands again, and a leader executes new ones during an upgrade.</summary>
     [Theory]
     [MemberData(nameof(SetsWithEffects))]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task Commands_have_the_effects_that_they_had_in_the_release(int set)
     {
-        string[] differences = await CompareAsync($"rules-{set}-effects.gz", () => OpenAsync(set), Scripts);
+        string[] differences = await CompareAsync(
+            $"rules-{set}-effects.gz",
+            () => OpenAsync(ReplicationMode.Effects, set),
+            Scripts
+        );
 
         Assert.True(differences.Length == 0, Summarize(differences));
     }
 
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Statements)]
     public async Task The_comparison_detects_a_replay_under_other_rules()
     {
-        string[] differences = await CompareAsync("rules-2-statements.gz", () => OpenAsync(3), QuickScripts);
+        string[] differences = await CompareAsync(
+            "rules-2-statements.gz",
+            () => OpenAsync(ReplicationMode.Statements, 3),
+            QuickScripts
+        );
 
         Assert.NotEmpty(differences);
     }
 
     /// <summary>A step of the freeze in <c>RELEASING.md</c>.</summary>
     [Fact]
-    [Trait(TestReplication.Trait, TestReplication.Effects)]
     public async Task The_newest_rule_set_is_recorded()
     {
         string version = Environment.GetEnvironmentVariable(Variable) ?? "";
@@ -77,7 +85,7 @@ public sealed class ReplayCorpusTests
         var results = new List<string[]>();
         foreach (byte[][] script in scripts)
         {
-            results.Add(await DecidedCommands.DecideAsync(() => OpenAsync(set), script));
+            results.Add(await DecidedCommands.DecideAsync(() => OpenAsync(ReplicationMode.Effects, set), script));
         }
 
         Directory.CreateDirectory(directory);
@@ -87,11 +95,13 @@ public sealed class ReplayCorpusTests
         );
         await WriteAsync(Path.Join(directory, $"rules-{set}-effects.gz"), results);
 
-        Assert.Empty(await CompareAsync($"rules-{set}-effects.gz", () => OpenAsync(set), int.MaxValue));
+        Assert.Empty(
+            await CompareAsync($"rules-{set}-effects.gz", () => OpenAsync(ReplicationMode.Effects, set), int.MaxValue)
+        );
     }
 
-    private static Task<TestDatabase> OpenAsync(int set) =>
-        TestDatabase.OpenAsync(options => options with { Rules = RuleSets.All[set - 1] });
+    private static Task<TestDatabase> OpenAsync(ReplicationMode mode, int set) =>
+        TestDatabase.OpenAsync(mode, options => options with { Rules = RuleSets.All[set - 1] });
 
     private static string Summarize(string[] differences) =>
         $"{differences.Length} results differ from the release's:\n{string.Join('\n', differences.Take(10))}";

@@ -301,7 +301,7 @@ public sealed class EffectsReplicaTests
             new Generations(disk, "/").Fail();
         }
 
-        Assert.Equal(["state-0000000000000001.db.failed"], disk.ListFiles(""));
+        Assert.Equal(["state-0000000000000002.db.failed"], disk.ListFiles(""));
     }
 
     [Fact]

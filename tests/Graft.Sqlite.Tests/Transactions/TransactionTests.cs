@@ -186,7 +186,9 @@ public class TransactionTests : BothModesTests
         transaction.Execute("INSERT INTO note VALUES (1, 'kept')");
         Assert.Equal("", await transaction.CommitAsync());
         Assert.Contains(
-            SqlErrors.SavepointWithoutRelease,
+            Newest.AbortsFailedTransactions
+                ? SqlErrors.SavepointWithoutRelease
+                : SqlErrors.Standard.SavepointNotAllowed,
             TestDatabase.Text(await database.ExecuteAsync("SAVEPOINT s")),
             StringComparison.Ordinal
         );

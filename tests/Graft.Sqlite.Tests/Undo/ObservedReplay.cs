@@ -16,7 +16,7 @@ internal sealed class ObservedReplay : IWriterObserver, IAsyncDisposable
 
     internal TestDatabase Replay { get; private set; } = null!;
 
-    /// <summary>Starts both under statement replication.</summary>
+    /// <summary>Opens both without a database. The switch or <see cref="AgreeAsync"/> creates it.</summary>
     /// <param name="histories">The evidence, to which the caller may add later.</param>
     /// <param name="enforcesKeys">Whether foreign keys are enforced.</param>
     /// <param name="nodeFreeBytes">Measures the node's disk; null if it is not monitored.</param>
@@ -32,9 +32,8 @@ internal sealed class ObservedReplay : IWriterObserver, IAsyncDisposable
         (opened.Node, opened.Replay) = (await OpenAsync(null, nodeFreeBytes), await OpenAsync(opened, replayFreeBytes));
         return opened;
 
-        async Task<TestDatabase> OpenAsync(IWriterObserver? observer, Func<long>? freeBytes)
-        {
-            TestDatabase database = await TestDatabase.OpenAsync(
+        Task<TestDatabase> OpenAsync(IWriterObserver? observer, Func<long>? freeBytes) =>
+            TestDatabase.OpenAsync(
                 options =>
                     options with
                     {
@@ -45,9 +44,14 @@ internal sealed class ObservedReplay : IWriterObserver, IAsyncDisposable
                     },
                 agrees: false
             );
-            await database.AgreeAsync(database.Machine.Proposal);
-            return database;
-        }
+    }
+
+    /// <summary>Starts both under statement replication.</summary>
+    internal async Task<ObservedReplay> AgreeAsync()
+    {
+        await Node.AgreeAsync(Node.Machine.Proposal);
+        await Replay.AgreeAsync(Replay.Machine.Proposal);
+        return this;
     }
 
     public async ValueTask DisposeAsync()

@@ -42,7 +42,7 @@ internal sealed unsafe class UndoFiles : IDisposable
     {
         if (evidence == UndoEvidence.Replay)
         {
-            _replay = Completed(ObservedReplay.OpenAsync(_histories.Values, enforcesKeys));
+            _replay = Completed(Completed(ObservedReplay.OpenAsync(_histories.Values, enforcesKeys)).AgreeAsync());
             _random = new Random(~seed);
         }
     }
