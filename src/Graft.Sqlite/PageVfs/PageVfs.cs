@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -5,12 +7,13 @@ namespace Graft.Sqlite;
 /// and no WAL. All other files, such as those of sorts and of <c>VACUUM INTO</c>, go to the underlying VFS.
 /// </summary>
 /// <remarks>Use all connections to the view from one thread at a time.</remarks>
-internal sealed unsafe class PageVfs : LayeredVfs
+internal sealed unsafe partial class PageVfs : IVfs
 {
     /// <summary>The path under which connections open the view. No such file exists.</summary>
     internal const string Path = "/graft-pages/main.db";
 
     private const int DeleteOnClose = 0x8;
+    private const int MainJournal = 0x800;
     private const int StatementJournal = 0x2000;
 
     private readonly ConnectionFactory _files;
@@ -18,6 +21,7 @@ internal sealed unsafe class PageVfs : LayeredVfs
     private readonly Func<RollbackJournal> _newJournal;
     private readonly Action? _onDisposed;
     private readonly List<RollbackJournal> _journals = [];
+    private GCHandle _self;
 
     /// <summary>Builds the VFS table.</summary>
     /// <param name="files">The factory of the underlying VFS, which is retained until disposal.</param>
@@ -31,10 +35,15 @@ internal sealed unsafe class PageVfs : LayeredVfs
         Func<RollbackJournal> newJournal,
         Action? onDisposed = null
     )
-        : base(Retain(files))
     {
+        files.Retain(Path);
         (_files, _view, _newJournal, _onDisposed) = (files, view, newJournal, onDisposed);
+        _self = GCHandle.Alloc(this);
+        Table = CreateTable();
     }
+
+    /// <inheritdoc/>
+    public VfsTable* Table { get; }
 
     /// <summary>
     /// If set, temporary files and the target of <c>VACUUM INTO</c> are verified when they are read back, and this
@@ -44,7 +53,22 @@ internal sealed unsafe class PageVfs : LayeredVfs
 
     private static ReadOnlySpan<byte> PathBytes => "/graft-pages/main.db"u8;
 
-    protected override int Open(byte* path, FileHeader* file, int flags, int* flagsOut)
+    private VfsTable* Under => _files.Files;
+
+    /// <summary>Frees the VFS, after the last connection is closed.</summary>
+    public void Dispose()
+    {
+        if (_self.IsAllocated)
+        {
+            _self.Free();
+            NativeMemory.Free(Table);
+            _journals.ForEach(static journal => journal.Dispose());
+            _onDisposed?.Invoke();
+            _files.Release();
+        }
+    }
+
+    private int Open(byte* path, FileHeader* file, int flags, int* flagsOut)
     {
         if (!IsOwn(path) && (flags & StatementJournal) == 0)
         {
@@ -64,25 +88,7 @@ internal sealed unsafe class PageVfs : LayeredVfs
     }
 
     // SQLite names the journal and the WAL by appending a suffix to the database's path.
-    protected override bool IsOwn(byte* path) => path != null && SqliteLibrary.Span(path).StartsWith(PathBytes);
-
-    // Report that no journal or WAL exists. SQLite would roll back a journal that nobody has locked (hasHotJournal in
-    // pager.c), and would use a WAL (pagerOpenWalIfPresent).
-    protected override bool Exists(byte* path) => false;
-
-    protected override void OnDisposed()
-    {
-        _journals.ForEach(static journal => journal.Dispose());
-        _onDisposed?.Invoke();
-        _files.Release();
-    }
-
-    // The underlying table must be retained before the base constructor copies it.
-    private static VfsTable* Retain(ConnectionFactory files)
-    {
-        files.Retain(Path);
-        return files.Files;
-    }
+    private static bool IsOwn(byte* path) => path != null && SqliteLibrary.Span(path).StartsWith(PathBytes);
 
     // The SqliteVfs above has given each temporary file a name.
     private int OpenVerified(byte* path, FileHeader* file, int flags, int* flagsOut)

@@ -5,64 +5,29 @@ using System.Runtime.InteropServices;
 
 namespace Graft.Sqlite;
 
-/// <summary>
-/// A VFS that serves the files of one private database, and uses an underlying VFS for other files, the clock and
-/// random numbers.
-/// </summary>
-internal abstract unsafe class LayeredVfs : IVfs
+/// <content>The VFS table. Other files, the clock and random numbers come from the underlying VFS.</content>
+internal sealed unsafe partial class PageVfs
 {
-    protected const int MainJournal = 0x800;
-
-    private GCHandle _self;
-
-    protected LayeredVfs(VfsTable* under)
+    private VfsTable* CreateTable()
     {
-        Under = under;
-        _self = GCHandle.Alloc(this);
-        Table = (VfsTable*)NativeMemory.AllocZeroed((nuint)sizeof(VfsTable));
-        *Table = *under;
-        Table->FileSize = Math.Max(FileHeader.Size, under->FileSize);
-        Table->Next = null;
-        Table->Data = GCHandle.ToIntPtr(_self);
-        Table->Open = &OpenFile;
-        Table->Delete = &DeleteFile;
-        Table->Access = &AccessFile;
-        Table->FullPathname = &FullPathname;
-        Table->Randomness = &Randomness;
-        Table->Sleep = &Sleep;
-        Table->CurrentTime = &CurrentTime;
-        Table->CurrentTimeInt64 = &CurrentTimeInt64;
-        Table->GetLastError = null;
+        var table = (VfsTable*)NativeMemory.AllocZeroed((nuint)sizeof(VfsTable));
+        *table = *Under;
+        table->FileSize = Math.Max(FileHeader.Size, Under->FileSize);
+        table->Next = null;
+        table->Data = GCHandle.ToIntPtr(_self);
+        table->Open = &OpenFile;
+        table->Delete = &DeleteFile;
+        table->Access = &AccessFile;
+        table->FullPathname = &FullPathname;
+        table->Randomness = &Randomness;
+        table->Sleep = &Sleep;
+        table->CurrentTime = &CurrentTime;
+        table->CurrentTimeInt64 = &CurrentTimeInt64;
+        table->GetLastError = null;
+        return table;
     }
 
-    /// <inheritdoc/>
-    public VfsTable* Table { get; }
-
-    protected VfsTable* Under { get; }
-
-    /// <summary>Frees the VFS, after the last connection is closed.</summary>
-    public void Dispose()
-    {
-        if (_self.IsAllocated)
-        {
-            _self.Free();
-            NativeMemory.Free(Table);
-            OnDisposed();
-        }
-    }
-
-    /// <summary>Opens any file, whether or not this VFS serves it, and returns the SQLite result code.</summary>
-    protected abstract int Open(byte* path, FileHeader* file, int flags, int* flagsOut);
-
-    /// <summary>Whether this VFS serves a path. Deleting such a path has no effect.</summary>
-    protected abstract bool IsOwn(byte* path);
-
-    /// <summary>Whether to report that a path exists. Called only for paths that this VFS serves.</summary>
-    protected abstract bool Exists(byte* path);
-
-    protected abstract void OnDisposed();
-
-    private static LayeredVfs Of(VfsTable* table) => (LayeredVfs)GCHandle.FromIntPtr(table->Data).Target!;
+    private static PageVfs Of(VfsTable* table) => (PageVfs)GCHandle.FromIntPtr(table->Data).Target!;
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int OpenFile(VfsTable* table, byte* path, FileHeader* file, int flags, int* flagsOut)
@@ -82,8 +47,8 @@ internal abstract unsafe class LayeredVfs : IVfs
     {
         try
         {
-            LayeredVfs vfs = Of(table);
-            return vfs.IsOwn(path) ? ResultCode.Ok : vfs.Under->Delete(vfs.Under, path, flush);
+            VfsTable* under = Of(table).Under;
+            return IsOwn(path) ? ResultCode.Ok : under->Delete(under, path, flush);
         }
         catch (Exception exception)
         {
@@ -96,10 +61,11 @@ internal abstract unsafe class LayeredVfs : IVfs
     {
         try
         {
-            LayeredVfs vfs = Of(table);
-            bool isOwn = vfs.IsOwn(path);
-            *result = isOwn && vfs.Exists(path) ? 1 : 0;
-            return isOwn ? ResultCode.Ok : vfs.Under->Access(vfs.Under, path, flags, result);
+            // Report that no journal or WAL exists. SQLite would roll back a journal that nobody has locked
+            // (hasHotJournal in pager.c), and would use a WAL (pagerOpenWalIfPresent).
+            VfsTable* under = Of(table).Under;
+            *result = 0;
+            return IsOwn(path) ? ResultCode.Ok : under->Access(under, path, flags, result);
         }
         catch (Exception exception)
         {
@@ -112,7 +78,7 @@ internal abstract unsafe class LayeredVfs : IVfs
     {
         try
         {
-            if (!Of(table).IsOwn(path))
+            if (!IsOwn(path))
             {
                 VfsTable* under = Of(table).Under;
                 return under->FullPathname(under, path, capacity, result);
