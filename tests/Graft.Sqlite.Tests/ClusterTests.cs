@@ -498,7 +498,7 @@ public sealed class ClusterTests
                             Time = world.Clock(new SkewedTime(world.World.Time, world.Skews.GetValueOrDefault(name))),
                             Rules = rules ?? RuleSets.Newest,
                             StatementRules = isUnconverted ? RuleSets.Seventh : null,
-                            HoldsConversion = isUnconverted,
+                            HoldsConversion = true,
                             TimeZone = zoneOf?.Invoke(name),
                             Observer = observer,
                             Extensions = extension is null ? [] : [extension],

@@ -68,7 +68,7 @@ public sealed class SqlErrorsTests
         ];
 
         Assert.Equal(texts.Length, texts.OfType<string>().Distinct().Count());
-        Assert.Equal("c7cb6a2c707053bb", HashOf(texts));
+        Assert.Equal("30493d7c05a39abf", HashOf(texts));
     }
 
     [Fact]
