@@ -100,7 +100,6 @@ groups:
             For 15 minutes, requests have repeatedly exceeded a node's memory budget.
           docs: docs/operations/memory.md
 
-      # The next three rules apply only to effects replication.
       - alert: GraftDataRepaired
         expr: graft_health_node_condition{graft_condition="repair"} > 0
         labels: { severity: ticket }
@@ -125,8 +124,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} can't execute writes as the leader: run graft doctor"
           description: >-
-            Under effects replication, a node can't execute writes, or has failed to execute one in the last ten
-            minutes.
+            A node can't execute writes, or has failed to execute one in the last ten minutes.
           docs: docs/operations/damage.md#a-node-cant-execute-writes
 
       - alert: GraftCommandQuarantined
@@ -135,8 +133,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses a write that has repeatedly crashed the node"
           description: >-
-            Under effects replication, a node refuses a write that has repeatedly crashed it. Look for the cause in its
-            log.
+            A node refuses a write that has repeatedly crashed it. Look for the cause in its log.
           docs: docs/operations/damage.md#a-write-repeatedly-crashes-the-leader
 
       - alert: GraftWritesBlocked

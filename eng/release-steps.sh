@@ -41,7 +41,7 @@ projects_step() {
   done
   step "$1" "$2" ./test --long "${@:3}"
 }
-projects_step long-sql 'SQL, in both replication modes' Sqlite
+projects_step long-sql 'SQL' Sqlite
 projects_step long-storage 'The log, the page store and the archive' Storage Pages Archive
 projects_step long-run 'The supervisor and replicated files' Supervisor DatabasePages Programs
 projects_step long-soaks 'ADO.NET, locks and jobs' Data Coordination
