@@ -92,7 +92,7 @@ export default function statements(page) {
             'p.quiet',
             'Statements run on this node, with values replaced by ? placeholders. Collection started ',
             when(loaded.data.since),
-            '. Each node keeps its own statistics. Under effects replication, writes are counted only on the leader.',
+            '. Each node keeps its own statistics. Writes are counted only on the leader.',
           ),
         h(
           'div.filters',
