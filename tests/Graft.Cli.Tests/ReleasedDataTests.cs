@@ -1,6 +1,5 @@
-using System.IO.Compression;
-using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
+using Graft.DatabasePages;
 using Graft.Network;
 using Graft.Server;
 using Graft.Sqlite;
@@ -25,6 +24,10 @@ public sealed class ReleasedDataTests : IDisposable
 
     /// <summary>Without its database files, the node restores the snapshot and replays the log after it.</summary>
     [Theory]
+    [InlineData("first", true)]
+    [InlineData("first", false)]
+    [InlineData("0.1.0", true)]
+    [InlineData("0.1.0", false)]
     [InlineData("0.2.0", true)]
     [InlineData("0.2.0", false)]
     [InlineData("0.3.0/effects", true)]
@@ -51,7 +54,10 @@ public sealed class ReleasedDataTests : IDisposable
     [InlineData("0.6.0/statements", false)]
     [InlineData("0.6.0/switched", true)]
     [InlineData("0.6.0/switched", false)]
-    public async Task A_data_directory_opens_with_its_rows_and_accounts(string release, bool keepsDatabaseFiles)
+    public async Task A_data_directory_opens_with_its_rows_and_accounts_and_converts(
+        string release,
+        bool keepsDatabaseFiles
+    )
     {
         await ExtractAsync(release, "server");
         if (!keepsDatabaseFiles)
@@ -70,9 +76,9 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Equal("added Barbara", await QueryAsync("SELECT body FROM notes('barbara')", root));
         Assert.NotEqual(0, await new TestTerminal().RunAsync(["query", "SELECT * FROM orders", .. reports]));
 
-        // The only node runs this version, so the cluster moves to the newest SQL rules.
-        await Poll.UntilAsync(() => server.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number);
+        await ReleasedFixtures.AssertConvertsAsync(server);
 
+        Assert.Equal(await ReadExpectedAsync(release, "server"), await QueryAsync(People, reports));
         await new TestTerminal().ExpectAsync(0, ["command", "INSERT INTO people(name) VALUES ('Alan')", .. root]);
         Assert.Equal("5", await QueryAsync("SELECT count(*) FROM notes", root));
         Assert.Equal("ok", await QueryAsync("PRAGMA integrity_check", root));
@@ -106,6 +112,39 @@ public sealed class ReleasedDataTests : IDisposable
         );
         Assert.Equal(await ReadExpectedAsync(release, "archive"), await QueryAsync(People, cluster));
         Assert.Equal("added Niklaus", await QueryAsync("SELECT body FROM notes('niklaus')", cluster));
+        await ReleasedFixtures.AssertConvertsAsync(server);
+    }
+
+    [Theory]
+    [InlineData("first")]
+    [InlineData("0.1.0")]
+    [InlineData("0.2.0")]
+    [InlineData("0.3.0/effects")]
+    [InlineData("0.3.0/statements")]
+    [InlineData("0.4.0/effects")]
+    [InlineData("0.4.0/statements")]
+    [InlineData("0.5.0/effects")]
+    [InlineData("0.5.0/statements")]
+    [InlineData("0.6.0/effects")]
+    [InlineData("0.6.0/statements")]
+    public async Task A_backup_and_a_dump_restore_their_rows_into_a_new_cluster(string release)
+    {
+        string backups = await ExtractAsync(release, "backup");
+        foreach (string name in (string[])["backup.db", "dump.sql"])
+        {
+            await using GraftServer server = await StartAsync($"from-{name}", secretFile: null);
+            string[] cluster = ["-c", $"{server.Address}"];
+
+            await new TestTerminal().ExpectAsync(
+                0,
+                ["restore", Path.Join(backups, name), "--yes", "--no-safety-copy", .. cluster]
+            );
+
+            Assert.Equal(await ReadExpectedAsync(release, "server"), await QueryAsync(People, cluster));
+            Assert.Equal("added Barbara", await QueryAsync("SELECT body FROM notes('barbara')", cluster));
+            Assert.Equal("ok", await QueryAsync("PRAGMA integrity_check", cluster));
+            await ReleasedFixtures.AssertConvertsAsync(server);
+        }
     }
 
     [Theory]
@@ -132,6 +171,7 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Equal("1", await QueryAsync("SELECT id FROM orders", ada));
         Assert.NotEqual(0, await new TestTerminal().RunAsync(["query", "SELECT * FROM orders", .. reports]));
         Assert.Equal(webhooks, server.Database.Machine.Webhooks.Current.Count);
+        await ReleasedFixtures.AssertConvertsAsync(server);
     }
 
     [Theory]
@@ -172,7 +212,7 @@ public sealed class ReleasedDataTests : IDisposable
         await ExtractAsync(release, "server");
 
         await using GraftServer server = await StartAsync("data", PathOf("secret"));
-        await Poll.UntilAsync(() => server.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number);
+        await ReleasedFixtures.UntilConvertedAsync(server.Database.Machine);
 
         Assert.Equal(TimeSpan.FromSeconds(90), server.Database.Machine.ClusterSettings?[ClusterSetting.WriteTimeLimit]);
     }
@@ -228,7 +268,7 @@ public sealed class ReleasedDataTests : IDisposable
     public async Task Row_changes_keep_their_positions_and_values(string release)
     {
         await ExtractAsync(release, "server");
-        string[] lines = await File.ReadAllLinesAsync(FixtureOf(release, "server-changes.jsonl"), Token);
+        string[] lines = await File.ReadAllLinesAsync(ReleasedFixtures.PathOf(release, "server-changes.jsonl"), Token);
         JsonNode[] expected = [.. lines.Select(static line => JsonNode.Parse(line)!)];
         var recorded = (DateTimeOffset)expected[^1]["time"]!;
         var seams = new NodeSeams
@@ -282,6 +322,32 @@ public sealed class ReleasedDataTests : IDisposable
             );
             Assert.Equal("16 160", database.Scalar("SELECT count(*) || ' ' || sum(id) FROM visits"));
         });
+    }
+
+    [Theory]
+    [InlineData("0.2.0")]
+    [InlineData("0.3.0")]
+    [InlineData("0.4.0")]
+    [InlineData("0.5.0")]
+    [InlineData("0.6.0")]
+    public async Task A_backup_of_graft_run_restores_its_databases_and_files(string release)
+    {
+        string backup = await ExtractAsync(release, "run-backup");
+        string[] databases = ["shop.db", "blog.db"];
+        bool hasFiles = Directory.Exists(Path.Join(backup, "media"));
+        await using ApplicationServer node = await ApplicationServer.StartAsync(
+            hasFiles ? [.. databases, "media"] : databases
+        );
+
+        await node.RestoreAsync(backup);
+
+        foreach (string name in databases)
+        {
+            Assert.Equal("16,160", await node.QueryAsync("SELECT count(*), sum(id) FROM visits", "--database", name));
+        }
+
+        bool hasUpload = node.Tree.TryFind(TreePath.Of("media/photos/first.txt"), out TreeEntry upload);
+        Assert.Equal(release is "0.2.0" ? 0 : 10_000, hasUpload ? upload.Size : 0);
     }
 
     /// <summary>Without its database files, the node restores each snapshot and replays the logs.</summary>
@@ -376,18 +442,15 @@ public sealed class ReleasedDataTests : IDisposable
     {
         await ExtractAsync(release, "server");
         await using GraftServer server = await StartAsync("new", PathOf("secret"));
-        string[] backup = [FixtureOf(release, "backup.enc"), "--archive-key", PathOf("backup.key")];
+        string[] backup = [ReleasedFixtures.PathOf(release, "backup.enc"), "--archive-key", PathOf("backup.key")];
 
         await new TestTerminal().ExpectAsync(0, ["restore", .. backup, "--all", "--yes", .. AsOperator(server)]);
 
         await AssertCopiesAsync(server);
     }
 
-    private static string FixtureOf(string release, string name) =>
-        Path.Join(SourceTree.Root, "tests", "Releases", release, name);
-
-    private static async Task<string> ReadExpectedAsync(string release, string name) =>
-        (await File.ReadAllTextAsync(FixtureOf(release, $"{name}-people.csv"), Token)).ReplaceLineEndings("\n").Trim();
+    private static Task<string> ReadExpectedAsync(string release, string name) =>
+        ReleasedFixtures.ReadAsync(release, $"{name}-people.csv");
 
     private static async Task<string> QueryAsync(string sql, string[] flags)
     {
@@ -412,6 +475,7 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Equal("13\n33\n43", await QueryAsync(Indexed, metrics));
         Assert.Equal("ok", await QueryAsync("PRAGMA integrity_check", metrics));
         await AssertSizeLimitsAsync(server, "default 0", "metrics 0", $"shop {8 << 20}");
+        await ReleasedFixtures.AssertConvertsAsync(server);
     }
 
     // The rows and the setting of record_copies in eng/release-fixtures.sh.
@@ -423,6 +487,7 @@ public sealed class ReleasedDataTests : IDisposable
         Assert.Equal("lamp", await QueryAsync("SELECT item FROM orders", [.. all, "--database", "template"]));
         Assert.Equal("lamp\ndesk", await QueryAsync("SELECT item FROM orders", [.. all, "--database", "tenant"]));
         await AssertSizeLimitsAsync(server, "default 0", $"later {16 << 20}", "template 0", $"tenant {16 << 20}");
+        await ReleasedFixtures.AssertConvertsAsync(server);
     }
 
     private async Task AssertSizeLimitsAsync(GraftServer server, params string[] expected)
@@ -458,14 +523,8 @@ public sealed class ReleasedDataTests : IDisposable
 
     private async Task<string> ExtractAsync(string release, string name)
     {
-        Assert.SkipUnless(
-            SqliteLibrary.Load(null).Version == "3.53.4"
-                && OperatingSystem.IsLinux()
-                && RuntimeInformation.ProcessArchitecture == Architecture.X64,
-            "Replaying the fixture's log requires the SQLite library that wrote it, which the fixture omits."
-        );
         string directory = name == "server" ? _root : PathOf(name);
-        await ZipFile.ExtractToDirectoryAsync(FixtureOf(release, $"{name}.zip"), directory, Token);
+        await ReleasedFixtures.ExtractAsync(release, name, directory);
         return directory;
     }
 

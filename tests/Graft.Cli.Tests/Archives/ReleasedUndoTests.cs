@@ -1,10 +1,6 @@
-using System.IO.Compression;
-using System.Runtime.InteropServices;
 using System.Text.Json.Nodes;
 using Graft.Network;
 using Graft.Server;
-using Graft.Sqlite;
-using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
@@ -25,14 +21,7 @@ public sealed class ReleasedUndoTests : IDisposable
     [InlineData("0.6.0", "inside")]
     public async Task A_write_in_or_before_a_transaction_of_a_release_is_undone(string release, string table)
     {
-        Assert.SkipUnless(
-            SqliteLibrary.Load(null).Version == "3.53.4"
-                && OperatingSystem.IsLinux()
-                && RuntimeInformation.ProcessArchitecture == Architecture.X64,
-            "Replaying the fixture's log requires the SQLite library that wrote it, which the fixture omits."
-        );
-        string fixture = Path.Join(SourceTree.Root, "tests", "Releases", release, "undo.zip");
-        await ZipFile.ExtractToDirectoryAsync(fixture, _root, Token);
+        await ReleasedFixtures.ExtractAsync(release, "undo", _root);
         string archive = Path.Join(_root, "archive");
         await using GraftServer server = await GraftServer.StartAsync(
             new ServerOptions
@@ -45,7 +34,7 @@ public sealed class ReleasedUndoTests : IDisposable
             },
             Token
         );
-        await Poll.UntilAsync(() => server.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number);
+        await ReleasedFixtures.UntilConvertedAsync(server.Database.Machine);
         string[] root = ["-c", $"{server.Address}", "--token-file", Path.Join(_root, "server", "root.token")];
         string found = await RunAsync("archive", "find", archive, $"DELETE FROM {table}", "--json");
         string entry = $"{JsonNode.Parse(found)!["writes"]![0]!["index"]}";
