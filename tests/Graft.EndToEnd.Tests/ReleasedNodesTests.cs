@@ -16,7 +16,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
 {
     private const int NewestRules = 8;
 
-    private readonly GraftNodes _nodes = new();
+    private readonly GraftNodes _nodes = new(workload: TimeSpan.FromMinutes(3));
     private readonly HttpClient _http = new() { Timeout = HangLimit.Duration };
     private readonly SeededRandom _random = new(Settings.ChaosSeed);
     private readonly List<HttpWriter> _writers = [];
