@@ -124,18 +124,29 @@ public sealed class ReplayCorpusTests
         {
             byte[][] commands = [.. script.Select(static line => Convert.FromHexString(line))];
             string[] now = await DecidedCommands.DecideAsync(open, commands);
-            int at = now.AsSpan().CommonPrefixLength(recorded[number], StringComparer.Ordinal);
+            string[] then = recorded[number];
+            int at = 0;
+            while (at < commands.Length && (now[at] == then[at] || GeneratesUuids(commands[at], then[at])))
+            {
+                at++;
+            }
+
             if (at < commands.Length)
             {
                 differences.Add(
                     $"Script {number + 1}, command {at + 1}: {Encoding.UTF8.GetString(commands[at])}\n"
-                        + $"  then: {recorded[number][at]}\n  now:  {now[at]}"
+                        + $"  then: {then[at]}\n  now:  {now[at]}"
                 );
             }
         }
 
         return [.. differences];
     }
+
+    // UUIDs are random in every run, also in a release's. Where a UUID function fails, the error is compared.
+    private static bool GeneratesUuids(byte[] command, string result) =>
+        Encoding.UTF8.GetString(command).Contains("uuid", StringComparison.Ordinal)
+        && !result.Contains("; error ", StringComparison.Ordinal);
 
     private static async Task<string[][]> ReadAsync(string path)
     {
