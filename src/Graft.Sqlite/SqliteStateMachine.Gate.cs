@@ -60,7 +60,11 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
 
         // Only tests emulate a release that predates the conversion.
         PeriodicWork rounds = _services.Upkeep.Conversion;
-        rounds.Attach(async () => rounds.SetOn(await converter.RunRoundAsync()));
+        rounds.Attach(async () =>
+        {
+            CallerContext.Leave();
+            rounds.SetOn(await converter.RunRoundAsync());
+        });
         rounds.SetOn(EngineConfig.CanConvert);
         return converter;
     }
