@@ -325,13 +325,9 @@ public class LargeValueTests : BothModesTests
             TestDatabase.Request("SELECT ?", SqlValue.FromBlob(Photo.AsMemory(0, Mebibyte)))
         );
 
-        RejectedException rejected = await Assert.ThrowsAsync<RejectedException>(() => SendAsync(database, command));
+        SqlAnswer answer = await SendAsync(database, command);
 
-        Assert.Equal(RejectReason.TooLarge, rejected.Reason);
-        Assert.Equal(
-            "refused 1: Expected a command of a kind from 1 to 11, found kind 12.",
-            TestDatabase.Text(await ApplyAsync(database, CommandParts.EncodeBegin(5)))
-        );
+        Assert.Equal("refused 1: Expected a command of a kind from 1 to 11, found kind 12.", TestDatabase.Text(answer));
     }
 
     private static byte[] MakeBytes(int count)

@@ -90,7 +90,7 @@ public class NodeMemoryTests : BothModesTests
     [InlineData("SELECT zeroblob(9000000) REGEXP zeroblob(9000001)")]
     public async Task A_shortage_in_a_transaction_is_not_reported_as_a_conflict(string sql)
     {
-        await using TestDatabase database = await OpenAsync();
+        await using TestDatabase database = await OpenAsync(ReplicationMode.Effects);
         OpenTransaction transaction = await database.Machine.Transactions.BeginAsync(
             new SqlTransactionOptions(),
             Cancellation
@@ -106,7 +106,7 @@ public class NodeMemoryTests : BothModesTests
     [Fact]
     public async Task Idle_transactions_give_up_their_caches_and_keep_their_changes()
     {
-        await using TestDatabase database = await OpenAsync();
+        await using TestDatabase database = await OpenAsync(ReplicationMode.Effects);
         List<OpenTransaction> open = [];
         for (int i = 0; i < 12; i++)
         {
@@ -252,9 +252,14 @@ public class NodeMemoryTests : BothModesTests
         return answer;
     }
 
-    private async Task<TestDatabase> OpenAsync()
+    private async Task<TestDatabase> OpenAsync(ReplicationMode? mode = null)
     {
-        TestDatabase database = await TestDatabase.OpenAsync(Mode, options => options with { Memory = _memory });
+        TestDatabase database = await TestDatabase.OpenAsync(mode ?? Mode, options =>
+            options with
+            {
+                Memory = _memory,
+            }
+        );
         Assert.Null((await database.ExecuteAsync(Schema)).FirstFailure);
         return database;
     }

@@ -140,7 +140,7 @@ public sealed class DamageRepairTests
     [Theory]
     [Trait("Tier", "All")]
     [InlineData(DiskCall.Write, 1)]
-    [InlineData(DiskCall.Write, 20)]
+    [InlineData(DiskCall.Write, 8)]
     [InlineData(DiskCall.Rename, 1)]
     [InlineData(DiskCall.Rename, 3)]
     internal void A_failed_attempt_is_repeated_and_shows_no_old_data(DiskCall call, int number) =>

@@ -268,7 +268,9 @@ public sealed class EffectsClusterTests
             }
 
             Assert.Equal(switched, cluster["a"].Machine.Durable);
-            Assert.DoesNotContain(Old, cluster.DiskOf("a").VisibleFiles);
+            Assert.Single(cluster.DiskOf("a").VisibleFiles, static name =>
+                Generations.IsStateFile(name) && name.EndsWith(".db", StringComparison.Ordinal)
+            );
             await cluster["a"].Group.TakeSnapshotAsync();
 
             Assert.True((await cluster["a"].Group.StatusAsync()).Raft!.LogStart.Index > switched + 10);
