@@ -68,6 +68,16 @@ public sealed class UpgradeCheckTests
         Assert.Contains("to 0.6.0 first, one at a time, or stop all nodes and", advice, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("The upgrade can't finish. A database has an invalid name.", "don't upgrade any node")]
+    [InlineData("A file is too large.", "ready for a rolling upgrade")]
+    public void An_application_whose_conversion_is_blocked_is_not_ready(string note, string expected) =>
+        Assert.Contains(
+            expected,
+            Look(voters: 3, down: 0, ["0.6.0", "0.6.0", "0.6.0"], witness: null, note),
+            StringComparison.Ordinal
+        );
+
     [Fact]
     public void An_up_to_date_cluster_gets_no_upgrade_advice() =>
         Assert.Equal("", Look(voters: 3, down: 0, "0.7.0", "0.8.0", ""));
@@ -75,7 +85,7 @@ public sealed class UpgradeCheckTests
     private static string Look(int voters, int down, params string[] versions) =>
         Look(voters, down, versions, witness: null);
 
-    private static string Look(int voters, int down, string[] versions, int? witness)
+    private static string Look(int voters, int down, string[] versions, int? witness, string? note = null)
     {
         ulong[] ids = [.. Enumerable.Range(1, voters).Select(static id => (ulong)id)];
         var members = Membership.Of(ids);
@@ -103,7 +113,20 @@ public sealed class UpgradeCheckTests
         var vitals = new MemberHealth([
             .. versions.Select(
                 (version, i) =>
-                    new MemberHealth.Row(new NodeId(ids[i]), new() { Version = version, IsWitness = i == witness })
+                    new MemberHealth.Row(
+                        new NodeId(ids[i]),
+                        new()
+                        {
+                            Version = version,
+                            IsWitness = i == witness,
+                            Program = note is null ? "" : "site",
+                            ProgramState =
+                                note is null ? null
+                                : i == 0 ? ProgramState.Up
+                                : ProgramState.Standby,
+                            ProgramNotes = note ?? "",
+                        }
+                    )
             ),
         ]);
         var health = HealthReport.Evaluate(ClusterHealth.FactsOf(view, vitals) with { OfferedVersion = Offered });

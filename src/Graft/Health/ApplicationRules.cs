@@ -170,7 +170,14 @@ internal static class ApplicationRules
 
         foreach (string note in vitals.ProgramNotes.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
-            yield return Notice.Warning($"{member.Name}: {note}");
+            // Release 0.6.0 runs the application on the old storage format, and has no other signal for that.
+            yield return note.StartsWith("The upgrade can't finish", StringComparison.Ordinal)
+                ? ConversionRules.Conversion.Warning(
+                    $"{member.Name}: {note}",
+                    "resolve this before the upgrade, because upgraded nodes start the application only after its "
+                        + "databases have been converted"
+                )
+                : Notice.Warning($"{member.Name}: {note}");
         }
     }
 }
