@@ -52,7 +52,7 @@ public sealed record NodeSeams
     /// Gets the function that produces the node's health report (<see cref="CallMethod.Vitals"/>). If null, the report
     /// states whether the state machines are running. Called on the thread pool, and may access the disk.
     /// </summary>
-    public Func<ValueTask<NodeVitals>>? Vitals { get; init; }
+    internal Func<ValueTask<NodeVitals>>? Vitals { get; init; }
 
     /// <summary>
     /// Receives notifications from the application on another node (<see cref="GraftNode.NotifyMembersAsync"/>). Called
