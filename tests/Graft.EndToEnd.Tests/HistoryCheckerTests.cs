@@ -135,20 +135,14 @@ public sealed class HistoryCheckerTests
     }
 
     [Theory]
-    [InlineData(4, 0, false, true)]
-    [InlineData(5, 1, false, true)]
-    [InlineData(6, 1, false, true)]
-    [InlineData(7, 2, false, true)]
-    [InlineData(5, 0, true, false)]
-    [InlineData(7, 1, true, false)]
-    [InlineData(6, 2, false, false)]
-    [InlineData(6, 2, true, true)]
-    public void A_read_sees_all_writes_up_to_its_index_and_only_a_released_node_shows_later_ones(
-        long index,
-        int seen,
-        bool maySeeLater,
-        bool isValid
-    )
+    [InlineData(4, 0, true)]
+    [InlineData(5, 1, true)]
+    [InlineData(6, 1, true)]
+    [InlineData(7, 2, true)]
+    [InlineData(5, 0, false)]
+    [InlineData(7, 1, false)]
+    [InlineData(6, 2, false)]
+    public void A_read_sees_exactly_the_writes_up_to_its_index(long index, int seen, bool isValid)
     {
         long[] values = [.. Enumerable.Range(1, seen).Select(static value => (long)value)];
         Operation[] reads = [Read(seen == 0 ? null : seen, 20, 30), Items(values, 20, 30), Elements(values)];
@@ -168,7 +162,6 @@ public sealed class HistoryCheckerTests
                 read with
                 {
                     Index = index,
-                    MaySeeLater = maySeeLater,
                 },
             ];
 

@@ -89,10 +89,7 @@ public sealed record NodeVitals
     /// <summary>Whether the application is running on this machine. Null if the node has no application.</summary>
     internal bool? IsProgramUp { get; init; }
 
-    /// <summary>
-    /// Whether this machine has an application database file whose contents may be missing from the log. Null if the
-    /// node has no application.
-    /// </summary>
+    /// <summary>Not null if the report describes an application's files on this machine.</summary>
     internal bool? HasProgramFile { get; init; }
 
     /// <summary>

@@ -60,9 +60,6 @@ internal sealed class ProgramFiles : IDisposable
     /// </summary>
     internal Func<string, string?> Locate { get; set; } = static _ => null;
 
-    /// <summary>Whether this machine has a database file that may be missing from the log.</summary>
-    internal bool HasOwn => _databases.Any(database => database.Exists && !IsKnown(database));
-
     /// <summary>The number of the application's last run on this machine, or 0 if none is recorded.</summary>
     internal long LastRun
     {

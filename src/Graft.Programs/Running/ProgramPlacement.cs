@@ -74,7 +74,7 @@ internal sealed class ProgramPlacement(
         vitals with
         {
             Program = options.Name,
-            HasProgramFile = files.HasOwn,
+            HasProgramFile = true,
             ProgramDatabases = MachineFiles.Format(_databases.Select(static each => (each.Name, each.Exists))),
             ProgramRoots = MachineFiles.Format(
                 options.Roots.Select(root => (root.Name, directories!.HasContents(root))),

@@ -46,7 +46,6 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         Write(FilePath, "the shop");
         ProgramFiles files = Open();
 
-        Assert.True(files.HasOwn);
         Assert.Empty(Make(files));
         Assert.Equal("the shop", Read(FilePath));
     }
@@ -95,7 +94,6 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         byte[] newer = await CommitAsync();
 
         ProgramFiles files = Open();
-        Assert.False(files.HasOwn);
         Make(files);
 
         Assert.Equal(newer, ReadBytes(FilePath));

@@ -9,14 +9,12 @@ namespace Graft.Chaos;
 /// <param name="history">Records requests and results.</param>
 /// <param name="counter">Generates values that are unique across all clients.</param>
 /// <param name="random">The client's own random source.</param>
-/// <param name="hasReleased">Returns whether a node may still run a released version.</param>
 internal sealed class DatabaseClient(
     string name,
     IDatabase database,
     History history,
     ValueCounter counter,
-    SeededRandom random,
-    Func<bool> hasReleased
+    SeededRandom random
 ) : IDisposable
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
@@ -111,7 +109,6 @@ internal sealed class DatabaseClient(
     private async Task<Operation> ReadAsync(string kind, string key, string sql)
     {
         long begin = History.Now;
-        bool maySeeLater = hasReleased();
         Answer answer = await database.ReadAsync(sql);
         var made = new Operation
         {
@@ -124,7 +121,6 @@ internal sealed class DatabaseClient(
             Why = answer.Why.Length > 0 ? answer.Why : null,
             Result = answer.Outcome == Operation.Ok ? answer.Numbers : null,
             Index = answer.Index,
-            MaySeeLater = maySeeLater,
         };
         history.Add(made);
         return made;

@@ -80,11 +80,8 @@ internal sealed partial class LostDisks(IReadOnlyList<Machine> machines, IReadOn
             {
                 (int code, string output) = await machine.TypeAsync(machine.Arguments, timeout.Token);
 
-                // The exit code is the same for every refusal. Releases up to 0.2.0 use the second wording.
-                bool isOutdated =
-                    output.Contains("is outdated:", StringComparison.Ordinal)
-                    || output.Contains("is older than what", StringComparison.Ordinal);
-                if (code == 0 || !isOutdated)
+                // The exit code is the same for every refusal.
+                if (code == 0 || !output.Contains("is outdated:", StringComparison.Ordinal))
                 {
                     findings.Add(
                         $"machine {machine.Number} should have rejected an old copy of its data as outdated, but "

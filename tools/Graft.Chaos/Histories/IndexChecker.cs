@@ -26,7 +26,7 @@ internal static class IndexChecker
         foreach (Operation write in writes)
         {
             bool isSeen = found.Contains(write.Value!.Value);
-            if (isSeen ? write.Index > read.Index && !read.MaySeeLater : IsDue(write))
+            if (isSeen ? write.Index > read.Index : IsDue(write))
             {
                 yield return $"{HistoryChecker.Name(read)} reported index {read.Index}, but "
                     + $"{(isSeen ? "saw" : "missed")} {HistoryChecker.Name(write)}, which has index {write.Index}";

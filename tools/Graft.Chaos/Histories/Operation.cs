@@ -41,11 +41,6 @@ internal sealed record Operation
     [JsonPropertyName("index")]
     public long? Index { get; init; }
 
-    /// <summary>Whether a read may have seen writes after its index, as on a node of release 0.5.0.</summary>
-    [JsonPropertyName("may_see_later")]
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool MaySeeLater { get; init; }
-
     /// <summary>A human-readable reason why the outcome isn't <c>ok</c>.</summary>
     [JsonPropertyName("why")]
     public string? Why { get; init; }

@@ -319,7 +319,7 @@ internal sealed class DatabaseRun : LayerRun
         ];
 
     private DatabaseClient CreateClient(string name, IDatabase database, ValueCounter counter) =>
-        new(name, database, _history, counter, Random.Fork(), () => _faults!.HasReleased);
+        new(name, database, _history, counter, Random.Fork());
 
     private NodeChoice NewChoice() => new(Urls, Random.Fork());
 
