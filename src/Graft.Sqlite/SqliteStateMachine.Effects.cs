@@ -71,9 +71,6 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
         && _services.Alarm is not null
         && EngineConfig.Engines.Own.Rules.AllowsEffects;
 
-    /// <summary>Whether the active rule set implies that every member supports effects replication.</summary>
-    internal bool AllowsEffects => EngineConfig.Current.Rules.AllowsEffects;
-
     /// <inheritdoc cref="ReplicaServices.Space"/>
     internal DiskSpace? Space => _services.Space;
 

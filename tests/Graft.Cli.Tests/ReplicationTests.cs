@@ -67,7 +67,7 @@ public sealed class ReplicationTests : IDisposable
         await RunAsync(server, 0, "configuration", "set", "write-lock=250ms");
         TestTerminal after = await RunAsync(server, 0, "configuration", "--json");
 
-        Assert.Contains("whose conversion has finished", refused.Talk, StringComparison.Ordinal);
+        Assert.Contains("the database can't be converted", refused.Talk, StringComparison.Ordinal);
         Assert.StartsWith("write-time-limit: 90s (before: 0s)", set.Out, StringComparison.Ordinal);
         Assert.Contains("\"WriteTimeLimit\":\"90s\",\"WriteLock\":\"0.25s\"", after.Out, StringComparison.Ordinal);
     }

@@ -24,7 +24,11 @@ internal static class ClusterChangeRetention
                 "row changes aren't available under graft run, which replicates pages and sees no rows"
             ),
             { ReplicatesEffects: true } => leader.Value,
-            { ReplicatesEffects: false } => throw Refuse(ChangeErrors.NeedsEffects),
+            { ReplicatesEffects: false } old => throw Refuse(
+                ConversionRules.Blocked.Text(old) is { } obstacle
+                    ? $"row changes aren't available, because {obstacle}"
+                    : ChangeErrors.NeedsEffects
+            ),
             _ => throw Refuse("row changes require a SQLite cluster"),
         };
     }

@@ -59,7 +59,7 @@ internal static class SettingChange
             ?? throw new FailureException(
                 new Failure(FailureCode.Refused, $"this cluster doesn't support the setting {setting.Key}")
                 {
-                    Facts = [$"the setting requires {setting.Requirement}"],
+                    Facts = [ConversionRules.Blocked.Text(leader) ?? $"the setting requires {setting.Requirement}"],
                     Outcome = Outcome.NotApplied,
                     Hints = [$"graft doctor{run.Seeds.CommandSuffix}"],
                 }
