@@ -1,7 +1,6 @@
 using System.Text;
 using Graft.Network;
 using Graft.Server;
-using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 

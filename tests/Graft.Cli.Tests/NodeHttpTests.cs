@@ -3,7 +3,6 @@ using System.Text;
 using Graft.Network;
 using Graft.Server;
 using Graft.Sqlite;
-using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 

@@ -2,7 +2,6 @@ using System.Text.Json;
 using Graft.Network;
 using Graft.Server;
 using Graft.Sqlite;
-using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Graft.Sqlite;
 using Graft.Swarm;
 using Graft.Testing;
 using Graft.TestServer;

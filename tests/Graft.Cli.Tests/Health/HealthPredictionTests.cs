@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Graft.Server.Tests;
-using Graft.Sqlite;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;

@@ -1,4 +1,3 @@
-using Graft.Sqlite;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;

@@ -1,6 +1,4 @@
 using System.Text.Json.Nodes;
-using Graft.Sqlite;
-using Graft.Testing;
 
 namespace Graft.Server.Tests;
 

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Graft.Sqlite;
-using Graft.Testing;
 
 namespace Graft.Server.Tests;
 
