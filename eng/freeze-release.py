@@ -29,12 +29,12 @@ def replace(path: str, pattern: str, replacement: str) -> None:
 
 def freeze_rules(next_version: str) -> None:
     """Gives the newest rule set the name that released nodes have hashed, and opens the next set."""
-    source = "src/Graft.Sqlite/Engines/RuleSets.cs"
+    source = "src/server/Graft.Sqlite/Engines/RuleSets.cs"
     number = ORDINALS.index(find(source, r"All \{ get; \} = \[.*, (\w+)\];")[1]) + 1
     released, following = ORDINALS[number - 1 : number + 1]
 
     # The golden file of an unreleased set lists the output of ToString(), one property on each line.
-    properties = find(f"tests/Graft.Sqlite.Tests/rules-{number}.txt", r"(?s)not released.*?\n\n(.*?)\n\n")[1]
+    properties = find(f"tests/server/Graft.Sqlite.Tests/rules-{number}.txt", r"(?s)not released.*?\n\n(.*?)\n\n")[1]
     name = "SqlRules { " + ", ".join(properties.replace(" = ", "_=_").splitlines()) + " }"
     literal = ' "\n            + "'.join(textwrap.wrap(name, 102, break_on_hyphens=False)).replace("_=_", " = ")
     notice = " This set is unreleased and can still change."
@@ -52,7 +52,7 @@ def freeze_rules(next_version: str) -> None:
 
 
 def ship_api() -> None:
-    for unshipped in Path("src").glob("*/PublicAPI.Unshipped.txt"):
+    for unshipped in Path("src").glob("*/*/PublicAPI.Unshipped.txt"):
         header, *added = unshipped.read_text("utf-8").splitlines()
         if added:
             shipped = unshipped.with_name("PublicAPI.Shipped.txt")

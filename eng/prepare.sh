@@ -129,7 +129,8 @@ prepare() {
       dotnet build tools/Graft.Libraries --configuration Release --no-dependencies "${without_checks[@]}"
       path=$root/artifacts/bin/Graft.Libraries/release/Graft.Libraries.dll
       ;;
-    released-cli-*) build_released src/Graft.Cli ;;
+    # Releases up to 0.6.0 have no product folders.
+    released-cli-*) build_released "$(cd "$path" && find src -maxdepth 2 -name Graft.Cli)" ;;
     released-node-*) build_released tools/Graft.NodeProcess ;;
     released-deb-*) path=$("$path/package" deb | tail -n 1) ;;
     *Js)

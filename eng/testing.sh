@@ -4,6 +4,19 @@
 
 readonly cli_output=artifacts/bin/Graft.Cli/release precompiled=artifacts/precompiled
 
+# folder_of PROJECT
+# Prints the folder of a test project, or fails if there is none. Tests that span products are directly in tests.
+folder_of() {
+  local folder
+  for folder in tests/"$1" tests/*/"$1"; do
+    if [[ -f $folder/$1.csproj ]]; then
+      echo "$folder"
+      return
+    fi
+  done
+  return 1
+}
+
 # project_named NAME
 # Accepts Storage, Graft.Storage, Graft.Storage.Tests, and the folder or project file of the tests or the source.
 project_named() {
@@ -11,7 +24,7 @@ project_named() {
   name=${name##*/}
   name=${name%.csproj}
   for candidate in "$name" "$name.Tests" "Graft.$name" "Graft.$name.Tests"; do
-    if [[ -f tests/$candidate/$candidate.csproj ]]; then
+    if folder_of "$candidate" >/dev/null; then
       echo "$candidate"
       return
     fi
@@ -24,7 +37,7 @@ project_named() {
 # The console's tests need a browser, so the default tier leaves them out.
 projects_of_tier() {
   local names=" " file name
-  for file in tests/*/*.csproj; do
+  for file in tests/*/*.csproj tests/*/*/*.Tests.csproj; do
     name=${file##*/}
     names+="${name%.csproj} "
   done
@@ -52,7 +65,7 @@ projects_matching() {
   done
 
   for name in $(projects_of_tier all); do
-    if ((${#patterns[@]} == 0)) || grep -r -q -i -E --include='*.cs' "${patterns[@]}" "tests/$name"; then
+    if ((${#patterns[@]} == 0)) || grep -r -q -i -E --include='*.cs' "${patterns[@]}" "$(folder_of "$name")"; then
       printf '%s ' "$name"
     fi
   done
@@ -65,7 +78,7 @@ write_solution() {
   {
     echo "<Solution>"
     for name in "$@"; do
-      echo "  <Project Path=\"../../../tests/$name/$name.csproj\" />"
+      echo "  <Project Path=\"../../../$(folder_of "$name")/$name.csproj\" />"
     done
     echo "</Solution>"
   } >"$logs/tests.slnx"
@@ -169,7 +182,7 @@ make_memory_directory() {
 # The items of eng/prepare.sh for a list of a project's tests. xUnit doesn't list traits, so this reads the sources.
 items_needed_by() {
   local name item
-  find "tests/$1" -name '*Tests.cs' -exec awk -F '"' '
+  find "$(folder_of "$1")" -name '*Tests.cs' -exec awk -F '"' '
     /^ *\[Trait\("Needs", / { items[count++] = $4 }
     count && /^ *public / {
       name = $0

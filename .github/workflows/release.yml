@@ -35,7 +35,7 @@ jobs:
           global-json-file: global.json
       - name: Check the tag
         run: |
-          version=$(dotnet msbuild src/Graft.Cli -getProperty:Version)
+          version=$(dotnet msbuild src/cli/Graft.Cli -getProperty:Version)
           if [[ $GITHUB_REF_NAME != "v$version" ]]; then
             echo "::error::The tag is $GITHUB_REF_NAME, but the version in Directory.Build.props is $version."
             exit 1

@@ -7,7 +7,7 @@ set -euo pipefail
 # shellcheck source=eng/common.sh
 source "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
 
-publish_if_stale src/Graft.Cli "$root/artifacts/published/Graft.Cli" "${for_this_machine[@]}"
+publish_if_stale src/cli/Graft.Cli "$root/artifacts/published/Graft.Cli" "${for_this_machine[@]}"
 graft=(dotnet "$root/artifacts/published/Graft.Cli/Graft.Cli.dll")
 work=$(mktemp -d)
 nodes=()

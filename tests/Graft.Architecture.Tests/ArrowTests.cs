@@ -1,6 +1,7 @@
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using System.Text.RegularExpressions;
+using Graft.Testing;
 
 namespace Graft.Architecture.Tests;
 
@@ -58,8 +59,8 @@ public sealed partial class ArrowTests
 
         string[] files =
         [
-            .. Repository.Sources($"src/{project}", ".cs"),
-            .. Repository.Sources($"src/{project}", ".csproj"),
+            .. Repository.Sources(SourceTree.FolderOf(project), ".cs"),
+            .. Repository.Sources(SourceTree.FolderOf(project), ".csproj"),
         ];
 
         Assert.NotEmpty(files);
@@ -71,8 +72,8 @@ public sealed partial class ArrowTests
     public void Every_folder_has_a_place_in_its_project(string project)
     {
         IEnumerable<string> found = Repository
-            .Sources($"src/{project}", ".cs")
-            .Select(static file => FolderOf(Repository.Relative(file)["src/".Length..]))
+            .Sources(SourceTree.FolderOf(project), ".cs")
+            .Select(static file => FolderOf(Repository.Relative(file).Split('/', 3)[2]))
             .Distinct();
 
         Assert.Equal(Repository.Folders[project].Order(StringComparer.Ordinal), found.Order(StringComparer.Ordinal));

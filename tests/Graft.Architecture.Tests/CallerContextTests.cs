@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.Architecture.Tests;
 
 /// <summary>
@@ -43,7 +45,9 @@ public sealed class CallerContextTests
     [
         .. Repository
             .Projects()
-            .Where(static name => File.Exists(Path.Combine(Repository.Root, "src", name, "PublicAPI.Shipped.txt")))
+            .Where(static name =>
+                File.Exists(Path.Combine(Repository.Root, SourceTree.FolderOf(name), "PublicAPI.Shipped.txt"))
+            )
             .Where(static name => !name.StartsWith("Graft.Simulation", StringComparison.Ordinal))
             .SelectMany(CallGraph.Of),
     ];

@@ -212,12 +212,12 @@ internal sealed class FileArrows
             : FileOf(information.Document);
     }
 
-    // Returns null for generated files.
+    // Returns the path from the project's name on, or null for generated files.
     private string? FileOf(DocumentHandle document)
     {
         string path = _symbols.GetString(_symbols.GetDocument(document).Name).Replace('\\', '/');
         int at = path.LastIndexOf("/src/", StringComparison.Ordinal);
-        return at < 0 || path.Contains("/obj/", StringComparison.Ordinal) ? null : path[(at + 5)..];
+        return at < 0 || path.Contains("/obj/", StringComparison.Ordinal) ? null : path[(at + 1)..].Split('/', 3)[2];
     }
 
     /// <summary>Collects the assembly's own types that a signature references.</summary>

@@ -10,23 +10,25 @@ public sealed partial class MessageTextTests
     // The files that may inspect a message, each with the reason that no typed signal exists.
     private static readonly Dictionary<string, string> Allowed = new(StringComparer.Ordinal)
     {
-        ["src/Graft.Cli/Failures/NodeErrorText.cs"] = "released nodes send no other signal",
-        ["src/Graft.Cli/Failures/SqlExcerpt.cs"] = "SQLite's syntax error quotes the token",
-        ["src/Graft.Cli/Nodes/LineLogger.cs"] = "avoids printing the same text twice, whatever the wording",
-        ["src/Graft.Cli/Verbs/BenchVerb.cs"] = "SQLite reports an existing table as SQLITE_ERROR",
-        ["src/Graft.Cli/Verbs/RestoreFile.cs"] = "SQLite reports a schema that it can't parse as SQLITE_CORRUPT",
-        ["src/Graft.EntityFrameworkCore/GraftDatabaseCreator.cs"] = "SQLite reports an existing table as SQLITE_ERROR",
-        ["src/Graft.EntityFrameworkCore/GraftDatabaseModelFactory.cs"] =
+        ["src/cli/Graft.Cli/Failures/NodeErrorText.cs"] = "released nodes send no other signal",
+        ["src/cli/Graft.Cli/Failures/SqlExcerpt.cs"] = "SQLite's syntax error quotes the token",
+        ["src/cli/Graft.Cli/Nodes/LineLogger.cs"] = "avoids printing the same text twice, whatever the wording",
+        ["src/cli/Graft.Cli/Verbs/BenchVerb.cs"] = "SQLite reports an existing table as SQLITE_ERROR",
+        ["src/cli/Graft.Cli/Verbs/RestoreFile.cs"] = "SQLite reports a schema that it can't parse as SQLITE_CORRUPT",
+        ["src/clients/Graft.EntityFrameworkCore/GraftDatabaseCreator.cs"] =
+            "SQLite reports an existing table as SQLITE_ERROR",
+        ["src/clients/Graft.EntityFrameworkCore/GraftDatabaseModelFactory.cs"] =
             "SQLite reports a missing function or module as SQLITE_ERROR, and only the message names it",
-        ["src/Graft.Sql/Commands/CommitReference.cs"] = "released leaders reject a reference without a distinct code",
-        ["src/Graft.Sqlite/Applying/StatementErrors.cs"] =
+        ["src/clients/Graft.Sql/Commands/CommitReference.cs"] =
+            "released leaders reject a reference without a distinct code",
+        ["src/server/Graft.Sqlite/Applying/StatementErrors.cs"] =
             "SQLite reports a misplaced VACUUM as SQLITE_ERROR, and its constraint errors contain names to redact",
-        ["src/Graft.Sqlite/Failures/SqlErrors.cs"] = "SQLite reports some authorizer denials as SQLITE_ERROR",
-        ["src/Graft.Sqlite/Failures/SqliteMessages.cs"] = "removes a random name from an error of SQLite",
-        ["src/Graft.Sqlite/Integrity/CorruptionCheck.cs"] =
+        ["src/server/Graft.Sqlite/Failures/SqlErrors.cs"] = "SQLite reports some authorizer denials as SQLITE_ERROR",
+        ["src/server/Graft.Sqlite/Failures/SqliteMessages.cs"] = "removes a random name from an error of SQLite",
+        ["src/server/Graft.Sqlite/Integrity/CorruptionCheck.cs"] =
             "SQLite reports a schema that it can't parse as SQLITE_CORRUPT",
-        ["src/Graft.Sqlite/Native/ExtensionSet.cs"] = "only SQLite's message names a missing function",
-        ["src/Graft.Sqlite/Transactions/ConflictTable.cs"] = "only the replicated result names the table",
+        ["src/server/Graft.Sqlite/Native/ExtensionSet.cs"] = "only SQLite's message names a missing function",
+        ["src/server/Graft.Sqlite/Transactions/ConflictTable.cs"] = "only the replicated result names the table",
     };
 
     [Fact]

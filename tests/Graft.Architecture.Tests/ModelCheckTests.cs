@@ -61,9 +61,9 @@ public sealed partial class ModelCheckTests
         HashSet<string> known =
         [
             .. Repository
-                .Sources("src/Graft.Consensus", ".cs")
-                .Concat(Repository.Sources("src/Graft", ".cs"))
-                .Concat(Repository.Sources("src/Graft.Network", ".cs"))
+                .Sources("src/library/Graft.Consensus", ".cs")
+                .Concat(Repository.Sources("src/library/Graft", ".cs"))
+                .Concat(Repository.Sources("src/library/Graft.Network", ".cs"))
                 .SelectMany(static path => NamesIn(File.ReadAllText(path))),
         ];
 

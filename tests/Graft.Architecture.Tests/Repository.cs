@@ -397,8 +397,9 @@ internal static class Repository
     internal static IEnumerable<string> Projects() =>
         Directory
             .EnumerateDirectories(Path.Combine(Root, "src"))
-            .Select(directory => Path.GetFileName(directory))
-            .Where(name => File.Exists(Path.Combine(Root, "src", name, $"{name}.csproj")))
+            .SelectMany(Directory.EnumerateDirectories)
+            .Where(folder => File.Exists(Path.Combine(folder, $"{Path.GetFileName(folder)}.csproj")))
+            .Select(folder => Path.GetFileName(folder))
             .Order(StringComparer.Ordinal);
 
     /// <summary>

@@ -43,7 +43,7 @@ public sealed class ScriptTests
             source eng/common.sh
             folder=$(mktemp -d)
             publish() { head -n 1 >"$folder/server" < <(exec sh -c 'echo $$; exec sleep 600'); }
-            publish_if_stale src/Graft.Cli "$folder/program"
+            publish_if_stale src/cli/Graft.Cli "$folder/program"
             flock --nonblock "$folder/program-build.lock" true
             status=$?
             kill "$(<"$folder/server")"

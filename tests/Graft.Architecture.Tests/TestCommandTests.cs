@@ -45,8 +45,8 @@ public sealed partial class TestCommandTests
     [Theory]
     [InlineData("Storage")]
     [InlineData("Graft")]
-    [InlineData("src/Graft.Storage/")]
-    [InlineData("tests/Graft.Storage.Tests/Graft.Storage.Tests.csproj")]
+    [InlineData("src/library/Graft.Storage/")]
+    [InlineData("tests/library/Graft.Storage.Tests/Graft.Storage.Tests.csproj")]
     public void A_project_can_be_named_by_its_short_name_or_its_path(string project) =>
         Assert.Equal(3, Run(project).Status);
 

@@ -11,7 +11,7 @@ public sealed class ConsoleTypeTests
     public async Task The_console_has_no_type_errors()
     {
         string compiler = Path.Join(Prepared.PathOf("TypeCheckJs"), "node_modules/typescript/bin/tsc");
-        string assets = Path.Join(SourceTree.Root, "src/Graft.Console/Assets");
+        string assets = Path.Join(SourceTree.Root, "src/server/Graft.Console/Assets");
         using CancellationTokenSource bound = HangLimit.Start();
 
         (int code, string output) = await ExternalCommand.RunAsync(

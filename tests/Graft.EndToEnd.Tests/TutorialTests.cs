@@ -52,8 +52,10 @@ public sealed partial class TutorialTests
         session.Environment["BuildProjectReferences"] = "false";
 
         // Building the packages takes a minute and NuGetPackageTests covers it, so use project references here.
-        Type(session, page, static text => Package().Replace(text, "add reference $$GRAFT/src/${name}/${name}.csproj"));
+        Type(session, page, static text => Package().Replace(text, static add => Reference(add.Groups["name"].Value)));
         await session.AssertAsync(bound.Token);
+
+        static string Reference(string name) => $"add reference $GRAFT/{SourceTree.FolderOf(name)}/{name}.csproj";
     }
 
     [GeneratedRegex(

@@ -37,7 +37,7 @@ public sealed class WordsExampleTests : IDisposable
         var program = new NpmProject(_directory);
         program.CopyFrom("GrpcJs");
         await using WordNodes nodes = await WordNodes.StartAsync(Bound);
-        string proto = Path.Join(SourceTree.Root, "src/Graft.Grpc/Protos/graft/v1/graft.proto");
+        string proto = Path.Join(SourceTree.Root, "src/library/Graft.Grpc/Protos/graft/v1/graft.proto");
         using var watcher = new GraftGrpcClient(
             new GraftGrpcClientOptions { Addresses = { nodes.Served[1] }, AttemptTimeout = HangLimit.Duration }
         );

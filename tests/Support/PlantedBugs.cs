@@ -5,7 +5,7 @@ namespace Graft.Testing;
 
 /// <summary>Collects a project's planted bugs: those that are declared and those that its sources reference.</summary>
 /// <param name="list">The type that declares the bugs as constants.</param>
-/// <param name="project">The project name, which is also its folder under src.</param>
+/// <param name="project">The name of a project under src.</param>
 internal sealed partial class PlantedBugs(Type list, string project)
 {
     internal string[] Listed { get; } =
@@ -19,7 +19,7 @@ internal sealed partial class PlantedBugs(Type list, string project)
     internal HashSet<string> Used { get; } =
     [
         .. from file in Directory.EnumerateFiles(
-            Path.Combine(SourceTree.Root, "src", project),
+            Path.Combine(SourceTree.Root, SourceTree.FolderOf(project)),
             "*.cs",
             SearchOption.AllDirectories
         )

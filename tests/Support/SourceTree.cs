@@ -11,6 +11,13 @@ internal static class SourceTree
     /// </exception>
     internal static string Root { get; } = FindRoot();
 
+    /// <summary>Returns a project's folder under src, relative to <see cref="Root"/>.</summary>
+    internal static string FolderOf(string project) =>
+        Directory
+            .EnumerateDirectories(Path.Combine(Root, "src"))
+            .Select(product => $"src/{Path.GetFileName(product)}/{project}")
+            .Single(folder => File.Exists(Path.Combine(Root, folder, $"{project}.csproj")));
+
     // A build with a planted bug may be outside the source tree, so fall back to this file's compile-time path.
     private static string FindRoot([CallerFilePath] string thisFile = "") =>
         RootAbove(AppContext.BaseDirectory)

@@ -288,20 +288,20 @@ internal sealed partial class KillTable
     }
 
     private static string[] Lists(Arguments arguments) =>
-        arguments.IsLog ? ["src/Graft.Storage/Planted.cs"]
+        arguments.IsLog ? ["src/library/Graft.Storage/Planted.cs"]
         : arguments.IsNode
             ?
             [
-                "src/Graft/Planted.cs",
-                "src/Graft.Network/Planted.cs",
-                "src/Graft.Client/Planted.cs",
-                "src/Graft.Storage/Planted.Snapshots.cs",
+                "src/library/Graft/Planted.cs",
+                "src/library/Graft.Network/Planted.cs",
+                "src/library/Graft.Client/Planted.cs",
+                "src/library/Graft.Storage/Planted.Snapshots.cs",
             ]
-        : arguments.IsDisk || arguments.IsRollout ? ["src/Graft/Planted.cs"]
-        : arguments.IsSqlite || arguments.IsNamed ? ["src/Graft.Sqlite/Planted.cs"]
-        : arguments.IsProgram ? ["src/Graft.Supervisor/Planted.cs"]
-        : arguments.IsFiles ? ["src/Graft.DatabasePages/Planted.cs", "src/Graft.Supervisor/Planted.Files.cs"]
-        : ["src/Graft.Consensus/Planted.cs"];
+        : arguments.IsDisk || arguments.IsRollout ? ["src/library/Graft/Planted.cs"]
+        : arguments.IsSqlite || arguments.IsNamed ? ["src/server/Graft.Sqlite/Planted.cs"]
+        : arguments.IsProgram ? ["src/run/Graft.Supervisor/Planted.cs"]
+        : arguments.IsFiles ? ["src/run/Graft.DatabasePages/Planted.cs", "src/run/Graft.Supervisor/Planted.Files.cs"]
+        : ["src/library/Graft.Consensus/Planted.cs"];
 
     private static string Text(IFormattable value) => value.ToString(null, CultureInfo.InvariantCulture);
 
@@ -321,7 +321,7 @@ internal sealed partial class KillTable
             .. from line in File.ReadLines(Path.Combine(root, list))
             let match = Declaration().Match(line)
             where match.Success
-            select new Bug(list.Split('/')[1], match.Groups["name"].Value, match.Groups["exhibit"].Value.Trim()),
+            select new Bug(list.Split('/')[2], match.Groups["name"].Value, match.Groups["exhibit"].Value.Trim()),
         ];
 
     [GeneratedRegex(

@@ -1,7 +1,7 @@
 /*
  * Elections and commits with lost logs, lengthened campaigns and one membership change (docs/internals/protocol.md,
- * "Terms and elections", "Membership" and "Repair after rot"). Each action names its methods in src/Graft.Consensus.
- * elections.runs has the bounds of each search.
+ * "Terms and elections", "Membership" and "Repair after rot"). Each action names its methods in
+ * src/library/Graft.Consensus. elections.runs has the bounds of each search.
  *
  * Messages. A request and its effect on the receiver are one step, and the sender acts on the replies in a later step
  * (Win, Commit, EndRepair), or never. That covers lost, delayed, reordered and duplicate replies. A leader's log

@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decode, readSheet, storeSheet } from '../../../../src/server/Graft.Console/Assets/sql/csv.js';
+
+test('CSV files saved by spreadsheets are parsed', () => {
+  const german = readSheet('\ufeffOrt;Preis;PLZ\r\n"Zürich; ""City""";1,5;08001\r\n;2;\r\n\r\n'.slice(1));
+
+  assert.deepEqual(german.columns, [
+    { name: 'Ort', type: 'TEXT' },
+    { name: 'Preis', type: 'REAL' },
+    { name: 'PLZ', type: 'TEXT' },
+  ]);
+  assert.deepEqual(german.rows, [
+    ['Zürich; "City"', '1,5', '08001'],
+    [null, '2', null],
+  ]);
+  assert.deepEqual(readSheet('a,b\n1,"x\ny"\n2,').rows, [
+    ['1', 'x\ny'],
+    ['2', null],
+  ]);
+});
+
+test('A file in a legacy encoding keeps its characters', () => {
+  assert.equal(decode(new Uint8Array([0x5a, 0xfc])), 'Zü');
+  assert.equal(decode(new Uint8Array([0xef, 0xbb, 0xbf, 0x5a, 0xc3, 0xbc])), 'Zü');
+  assert.equal(decode(new Uint8Array([0xff, 0xfe, 0x5a, 0x00])), 'Z');
+});
+
+test('Rows are imported into a new table, or into an existing table with the same columns', () => {
+  const sheet = readSheet('id;order;price\n9007199254740993;x;1,5\n');
+  const column = (name, type) => ({ name, type, generated: false });
+  const table = { name: 'Sale', columns: [column('ID', 'TEXT'), column('order', ''), column('price', 'REAL')] };
+
+  const [create, insert] = storeSheet(sheet, 'sale');
+  const [added] = storeSheet(sheet, 'sale', table);
+
+  assert.equal(create.sql, 'CREATE TABLE sale(\n  id INTEGER,\n  "order" TEXT,\n  price REAL\n)');
+  assert.equal(
+    insert.sql,
+    'INSERT INTO sale(id, "order", price)\nSELECT value ->> 0, value ->> 1, value ->> 2\nFROM json_each(?)',
+  );
+  assert.deepEqual(insert.parameters, ['[[9007199254740993,"x",1.5]]']);
+  assert.match(added.sql, /^INSERT INTO Sale\(ID, /);
+  assert.deepEqual(added.parameters, ['[["9007199254740993","x",1.5]]']);
+  assert.throws(() => storeSheet(readSheet('color\nred\n'), 'sale', table), /has no writable column named color/);
+});
+
+test('Numbers stay numbers despite markers, and a note names the cell that keeps a column as text', () => {
+  const sheet = readSheet(
+    'rate,sum,id,pi,land\n1.5e-3,"1,234.50",9007199254740993,3.14159265358979323846,NA\nN/A,7,0.5,1,DE\n',
+  );
+
+  assert.deepEqual(
+    sheet.columns.map(column => column.type),
+    ['REAL', 'REAL', 'TEXT', 'TEXT', 'TEXT'],
+  );
+  assert.deepEqual(storeSheet(sheet, 't')[1].parameters, [
+    '[[1.5e-3,1234.50,"9007199254740993","3.14159265358979323846","NA"],[null,7,"0.5","1","DE"]]',
+  ]);
+  assert.deepEqual(
+    sheet.notes.map(note => /“(.*)” in row (\d)/.exec(note).slice(1).join()),
+    ['N/A,2', '9007199254740993,1', '3.14159265358979323846,1'],
+  );
+});
+
+test('A row with more fields than the header is rejected with its row number', () => {
+  assert.throws(() => readSheet('a,b\n1,2\n1,2,3\n'), /Row 2 has 3 fields, but the header has only 2/);
+  assert.throws(() => readSheet('a,b\n'), /at least one row/);
+});
