@@ -43,7 +43,7 @@ projects_step() {
 }
 projects_step long-sql 'SQL' Sqlite
 projects_step long-storage 'The log, the page store and the archive' Storage Pages Archive
-projects_step long-run 'The supervisor and replicated files' Supervisor DatabasePages Programs
+projects_step long-run 'The supervisor and replicated files' Run.Supervisor Run.Files Run
 projects_step long-soaks 'ADO.NET, locks and jobs' Data Coordination
 # shellcheck disable=SC2086 # Split into project names.
 step long-other-projects 'The remaining in-process tests' ./test --long ${others/ Graft.EndToEnd.Tests / }

@@ -116,7 +116,7 @@ public sealed partial class ArrowTests
     // Matches names like "Graft.Storage" anywhere. "Graft" alone is also the product name, so it counts only in a using
     // directive.
     [GeneratedRegex(
-        @"\bGraft\.[A-Z][A-Za-z]*|(?<=^\s*(?:global\s+)?using\s+)Graft(?=\s*;)",
+        @"\bGraft\.(Run\.(Files|Supervisor)\b|[A-Z][A-Za-z]*)|(?<=^\s*(?:global\s+)?using\s+)Graft(?=\s*;)",
         RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: 10_000
     )]

@@ -21,7 +21,7 @@ public sealed class LegacyCodeTests
     [Fact]
     public void Only_the_state_machine_and_the_migration_use_the_legacy_page_format()
     {
-        FileArrow[] uses = UsesFromOutside("Graft.DatabasePages", "Legacy");
+        FileArrow[] uses = UsesFromOutside("Graft.Run.Files", "Legacy");
 
         Assert.NotEmpty(uses);
         Repository.AssertNone(

@@ -38,12 +38,12 @@ internal static class Repository
             "Graft.Consensus",
         ],
         ["Graft.Grpc"] = ["Graft", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
-        ["Graft.DatabasePages"] = ["Graft", "Graft.Pages", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
-        ["Graft.Programs"] =
+        ["Graft.Run.Files"] = ["Graft", "Graft.Pages", "Graft.Network", "Graft.Storage", "Graft.Consensus"],
+        ["Graft.Run"] =
         [
-            "Graft.DatabasePages",
+            "Graft.Run.Files",
             "Graft.Server",
-            "Graft.Supervisor",
+            "Graft.Run.Supervisor",
             "Graft.Archive",
             "Graft.Console",
             "Graft.Grpc",
@@ -80,7 +80,7 @@ internal static class Repository
             "Graft.Storage",
             "Graft.Consensus",
         ],
-        ["Graft.Supervisor"] = [],
+        ["Graft.Run.Supervisor"] = [],
         ["Graft.TestServer"] =
         [
             "Graft.Server",
@@ -108,9 +108,9 @@ internal static class Repository
         ],
         ["Graft.Cli"] =
         [
-            "Graft.Programs",
-            "Graft.DatabasePages",
-            "Graft.Supervisor",
+            "Graft.Run",
+            "Graft.Run.Files",
+            "Graft.Run.Supervisor",
             "Graft.Server",
             "Graft.Archive",
             "Graft.Grpc",
@@ -277,18 +277,7 @@ internal static class Repository
             "Verbs",
             ".",
         ],
-        ["Graft.DatabasePages"] =
-        [
-            "Contracts",
-            "Commands",
-            "Catalog",
-            "Views",
-            "Legacy",
-            "Tree",
-            ".",
-            "Writing",
-            "Sync",
-        ],
+        ["Graft.Run.Files"] = ["Contracts", "Commands", "Catalog", "Views", "Legacy", "Tree", ".", "Writing", "Sync"],
         ["Graft.Pages"] =
         [
             ".",
@@ -303,9 +292,9 @@ internal static class Repository
             "Maintenance",
             "Store",
         ],
-        ["Graft.Programs"] = ["Forwarding", "Links", "Health", "Directories", "Running", "Commands", "Backups", "."],
+        ["Graft.Run"] = ["Forwarding", "Links", "Health", "Directories", "Running", "Commands", "Backups", "."],
         ["Graft.Simulation"] = ["Core", "Disks", "Storage"],
-        ["Graft.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Writes", "Processes", "."],
+        ["Graft.Run.Supervisor"] = ["Protocol", "Commits", "Kernel", "Files", "Writes", "Processes", "."],
         ["Graft.Simulation.Nodes"] =
         [
             "Loop",

@@ -1,4 +1,4 @@
-using Graft.Supervisor;
+using Graft.Run.Supervisor;
 
 // Hosts both the supervisor and its exec client, so that tests can start them as separate processes, as the graft
 // command does.

@@ -299,8 +299,8 @@ internal sealed partial class KillTable
             ]
         : arguments.IsDisk || arguments.IsRollout ? ["src/library/Graft/Planted.cs"]
         : arguments.IsSqlite || arguments.IsNamed ? ["src/server/Graft.Sqlite/Planted.cs"]
-        : arguments.IsProgram ? ["src/run/Graft.Supervisor/Planted.cs"]
-        : arguments.IsFiles ? ["src/run/Graft.DatabasePages/Planted.cs", "src/run/Graft.Supervisor/Planted.Files.cs"]
+        : arguments.IsProgram ? ["src/run/Graft.Run.Supervisor/Planted.cs"]
+        : arguments.IsFiles ? ["src/run/Graft.Run.Files/Planted.cs", "src/run/Graft.Run.Supervisor/Planted.Files.cs"]
         : ["src/library/Graft.Consensus/Planted.cs"];
 
     private static string Text(IFormattable value) => value.ToString(null, CultureInfo.InvariantCulture);

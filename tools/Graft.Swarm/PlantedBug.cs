@@ -1,12 +1,12 @@
 using System.Reflection;
 using Graft.Client;
 using Graft.Consensus;
-using Graft.DatabasePages;
 using Graft.Network;
 using Graft.Pages;
+using Graft.Run.Files;
+using Graft.Run.Supervisor;
 using Graft.Sqlite;
 using Graft.Storage;
-using Graft.Supervisor;
 
 namespace Graft.Swarm;
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Server;
 using Graft.Testing;
 using static Graft.Cli.Tests.ReplicationProgressTests;

@@ -1,7 +1,7 @@
 using Graft.Consensus;
-using Graft.DatabasePages;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
+using Graft.Run.Files;
 using Graft.Sqlite;
 using Graft.Storage;
 using Graft.Testing;

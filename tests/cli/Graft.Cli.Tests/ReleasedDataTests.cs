@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
-using Graft.DatabasePages;
 using Graft.Network;
+using Graft.Run.Files;
 using Graft.Server;
 using Graft.Sqlite;
 using Graft.Sqlite.Tests;

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Graft.Consensus;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Server;
 using Graft.Testing;
 

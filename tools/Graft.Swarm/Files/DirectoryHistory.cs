@@ -1,5 +1,5 @@
 using System.IO.Hashing;
-using Graft.DatabasePages;
+using Graft.Run.Files;
 
 namespace Graft.Swarm;
 

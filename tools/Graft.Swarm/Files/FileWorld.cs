@@ -1,7 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 using Graft.Consensus;
-using Graft.DatabasePages;
+using Graft.Run.Files;
 using Graft.Storage;
 
 namespace Graft.Swarm;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Graft.DatabasePages;
+using Graft.Run.Files;
 
 namespace Graft.Swarm;
 

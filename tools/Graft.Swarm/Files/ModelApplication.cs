@@ -1,5 +1,5 @@
 using Graft.Consensus;
-using Graft.DatabasePages;
+using Graft.Run.Files;
 
 namespace Graft.Swarm;
 

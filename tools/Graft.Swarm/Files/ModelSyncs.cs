@@ -1,5 +1,5 @@
-using Graft.DatabasePages;
-using Graft.Supervisor;
+using Graft.Run.Files;
+using Graft.Run.Supervisor;
 
 namespace Graft.Swarm;
 

@@ -1,6 +1,6 @@
 using System.IO.Hashing;
 using Graft.Consensus;
-using Graft.DatabasePages;
+using Graft.Run.Files;
 
 namespace Graft.Swarm;
 

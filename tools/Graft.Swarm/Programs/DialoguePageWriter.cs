@@ -1,4 +1,4 @@
-using Graft.DatabasePages;
+using Graft.Run.Files;
 using Graft.Simulation.Nodes;
 
 namespace Graft.Swarm;

@@ -1,4 +1,4 @@
-using Graft.DatabasePages;
+using Graft.Run.Files;
 
 namespace Graft.Swarm;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Graft.Consensus;
-using Graft.DatabasePages;
+using Graft.Run.Files;
 using Graft.Simulation.Nodes;
 
 namespace Graft.Swarm;

@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
-using Graft.DatabasePages;
+using Graft.Run.Files;
+using Graft.Run.Supervisor;
+using Graft.Run.Supervisor.Tests;
 using Graft.Simulation.Nodes;
-using Graft.Supervisor;
-using Graft.Supervisor.Tests;
 
 namespace Graft.Swarm;
 

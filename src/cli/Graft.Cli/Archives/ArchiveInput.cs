@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Graft.Archive;
 using Graft.Consensus;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Server;
 
 namespace Graft.Cli;

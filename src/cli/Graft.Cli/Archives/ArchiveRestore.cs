@@ -1,6 +1,6 @@
 using Graft.Archive;
 using Graft.Consensus;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Server;
 
 namespace Graft.Cli;

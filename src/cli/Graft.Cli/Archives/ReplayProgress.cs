@@ -1,5 +1,5 @@
 using Graft.Archive;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Sqlite;
 
 namespace Graft.Cli;

@@ -1,6 +1,6 @@
 using Graft.Consensus;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 
 namespace Graft.Cli;
 

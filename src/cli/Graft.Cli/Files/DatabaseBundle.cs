@@ -1,5 +1,5 @@
-using Graft.DatabasePages;
-using Graft.Programs;
+using Graft.Run;
+using Graft.Run.Files;
 using Graft.Storage;
 using Microsoft.Win32.SafeHandles;
 

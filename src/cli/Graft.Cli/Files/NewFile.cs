@@ -1,7 +1,7 @@
 using System.Text;
-using Graft.Programs;
+using Graft.Run;
+using Graft.Run.Supervisor;
 using Graft.Storage;
-using Graft.Supervisor;
 
 namespace Graft.Cli;
 

@@ -1,5 +1,5 @@
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Server;
 
 namespace Graft.Cli;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Server;
 using Microsoft.Extensions.Logging;
 

@@ -1,6 +1,6 @@
-using Graft.DatabasePages;
-using Graft.Programs;
-using Graft.Supervisor;
+using Graft.Run;
+using Graft.Run.Files;
+using Graft.Run.Supervisor;
 
 namespace Graft.Cli;
 

@@ -1,6 +1,6 @@
-using Graft.DatabasePages;
 using Graft.Pages;
-using Graft.Programs;
+using Graft.Run;
+using Graft.Run.Files;
 using Graft.Storage;
 
 namespace Graft.Cli;

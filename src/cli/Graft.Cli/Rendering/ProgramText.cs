@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 
 namespace Graft.Cli;
 

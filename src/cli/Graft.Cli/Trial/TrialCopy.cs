@@ -1,5 +1,5 @@
 using System.Text;
-using Graft.Supervisor;
+using Graft.Run.Supervisor;
 
 namespace Graft.Cli;
 

@@ -46,7 +46,7 @@ internal sealed class TrialNode(string name, NodeAddress address, string root)
         {
             File.CreateSymbolicLink(
                 Path.GetFullPath(CopyLink, DataDirectory),
-                Supervisor.PhysicalPath.Resolve(WorkingDirectory)
+                Graft.Run.Supervisor.PhysicalPath.Resolve(WorkingDirectory)
             );
         }
 
@@ -80,7 +80,7 @@ internal sealed class TrialNode(string name, NodeAddress address, string root)
         if (_process is { } process)
         {
             process.Kill();
-            await Task.Run(() => Supervisor.LastRun.End(DataDirectory), CancellationToken.None);
+            await Task.Run(() => Graft.Run.Supervisor.LastRun.End(DataDirectory), CancellationToken.None);
 
             // Also waits for the end of the output.
             await process.WaitForExitAsync(CancellationToken.None);

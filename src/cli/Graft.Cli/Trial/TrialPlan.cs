@@ -6,8 +6,8 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Graft.Network;
 using Graft.Pages;
-using Graft.Programs;
-using Graft.Supervisor;
+using Graft.Run;
+using Graft.Run.Supervisor;
 
 namespace Graft.Cli;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Graft.Network;
-using Graft.Supervisor;
+using Graft.Run.Supervisor;
 
 namespace Graft.Cli;
 

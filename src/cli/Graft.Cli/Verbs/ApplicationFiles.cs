@@ -1,6 +1,6 @@
 using System.Buffers;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Storage;
 
 namespace Graft.Cli;

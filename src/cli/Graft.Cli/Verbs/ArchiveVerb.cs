@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Graft.Archive;
 using Graft.Consensus;
-using Graft.Programs;
+using Graft.Run;
 
 namespace Graft.Cli;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Graft.Pages;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Storage;
 
 namespace Graft.Cli;

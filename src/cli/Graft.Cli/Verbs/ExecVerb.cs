@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Net.Sockets;
-using Graft.Programs;
-using Graft.Supervisor;
+using Graft.Run;
+using Graft.Run.Supervisor;
 
 namespace Graft.Cli;
 

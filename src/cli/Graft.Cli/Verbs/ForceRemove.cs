@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Graft.Consensus;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Storage;
 
 namespace Graft.Cli;

@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Graft.Network;
+using Graft.Run.Supervisor;
 using Graft.Server;
-using Graft.Supervisor;
 
 namespace Graft.Cli;
 

@@ -1,6 +1,6 @@
 using System.Text;
-using Graft.DatabasePages;
-using Graft.Programs;
+using Graft.Run;
+using Graft.Run.Files;
 
 namespace Graft.Cli;
 

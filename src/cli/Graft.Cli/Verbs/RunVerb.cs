@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Net;
 using Graft.Archive;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Server;
 
 namespace Graft.Cli;

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Server;
 using Graft.Sqlite;
 using Graft.Storage;

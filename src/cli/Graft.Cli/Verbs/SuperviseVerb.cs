@@ -1,4 +1,4 @@
-using Graft.Supervisor;
+using Graft.Run.Supervisor;
 
 namespace Graft.Cli;
 

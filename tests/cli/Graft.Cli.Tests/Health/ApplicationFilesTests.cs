@@ -1,5 +1,5 @@
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Storage.Tests.Disks;
 using Graft.Testing;
 

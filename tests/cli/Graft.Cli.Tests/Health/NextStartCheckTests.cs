@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text;
-using Graft.DatabasePages;
-using Graft.Programs;
+using Graft.Run;
+using Graft.Run.Files;
 using Graft.Testing;
 
 namespace Graft.Cli.Tests;

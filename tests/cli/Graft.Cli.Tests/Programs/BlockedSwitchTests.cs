@@ -1,6 +1,6 @@
-using Graft.DatabasePages;
 using Graft.Network;
-using Graft.Programs;
+using Graft.Run;
+using Graft.Run.Files;
 using Graft.Server;
 using Graft.Testing;
 

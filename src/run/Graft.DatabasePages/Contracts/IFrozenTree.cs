@@ -1,4 +1,0 @@
-namespace Graft.DatabasePages;
-
-/// <summary>The whole tree as of one log entry, unaffected by later entries.</summary>
-internal interface IFrozenTree : ITreeReader, IDisposable;

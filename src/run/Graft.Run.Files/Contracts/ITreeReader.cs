@@ -1,0 +1,54 @@
+namespace Graft.Run.Files;
+
+/// <summary>Reads this node's replica of the tree. Thread-safe.</summary>
+internal interface ITreeReader
+{
+    /// <summary>Whether a restore of the tree has begun and not finished.</summary>
+    bool IsRestoring { get; }
+
+    /// <summary>
+    /// The log time at which the tree first had a root and no unfinished import or restore, or null if it hasn't yet.
+    /// </summary>
+    DateTimeOffset? CompleteSince { get; }
+
+    /// <summary>The number of directories, files, links and databases.</summary>
+    int EntryCount { get; }
+
+    /// <summary>The total size of all entries, in bytes.</summary>
+    long TotalBytes { get; }
+
+    /// <summary>Looks up an entry. The empty path has none.</summary>
+    bool TryFind(TreePath path, out TreeEntry entry);
+
+    /// <summary>Returns the path of the entry with an ID, or null unless that entry has the given version.</summary>
+    /// <remarks>The path may be in <see cref="TreePath.Trash"/>.</remarks>
+    TreePath? FindPath(int id, ulong version);
+
+    /// <summary>
+    /// Lists a directory in the byte order of its names, or the roots for the empty path. Other paths have no entries.
+    /// The roots don't include <see cref="TreePath.Trash"/>.
+    /// </summary>
+    IReadOnlyList<(byte[] Name, TreeEntry Entry)> List(TreePath directory);
+
+    /// <summary>Lists the paths of all databases, in byte order.</summary>
+    IReadOnlyList<TreePath> ListDatabases();
+
+    /// <summary>
+    /// Lists the entries that were created, published, moved or given new attributes, with parents before their
+    /// children. A moved directory reports everything inside it. A deletion, and the source of a move, report the
+    /// parent, which is the empty path for a root. Transactions on an existing database report nothing.
+    /// </summary>
+    /// <param name="version">
+    /// Zero to list everything, or the <paramref name="newest"/> of an earlier call in this process. Not an entry's
+    /// version.
+    /// </param>
+    /// <param name="newest">The value to pass to the next call.</param>
+    IReadOnlyList<TreePath> ChangedSince(ulong version, out ulong newest);
+
+    /// <summary>
+    /// Opens the contents of a file, link or database, which later changes don't affect. Dispose the result soon,
+    /// because it keeps the store from freeing disk space.
+    /// </summary>
+    /// <returns>Null if the path is missing or is a directory.</returns>
+    ITreeContent? Open(TreePath path);
+}

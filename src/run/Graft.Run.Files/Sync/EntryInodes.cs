@@ -1,0 +1,53 @@
+namespace Graft.Run.Files;
+
+/// <summary>
+/// Remembers the local inode of each entry in the tree, so that renamed files aren't sent again. Not thread-safe.
+/// </summary>
+/// <remarks>Inode numbers are reused, so a match alone never proves that the contents are equal.</remarks>
+internal sealed class EntryInodes(ITreeReader tree)
+{
+    private readonly List<(ulong Inode, ulong Version, long ChangedNs)> _byId = [];
+    private readonly Dictionary<ulong, int> _ids = [];
+
+    // The files of which only the reported ranges were compared.
+    private readonly HashSet<int> _patched = [];
+
+    internal void Add(in TreeEntry entry, in LocalStatus status, bool isPatched = false)
+    {
+        while (_byId.Count <= entry.Id)
+        {
+            _byId.Add(default);
+        }
+
+        if (_ids.GetValueOrDefault(_byId[entry.Id].Inode) == entry.Id)
+        {
+            _ids.Remove(_byId[entry.Id].Inode);
+        }
+
+        (_byId[entry.Id], _ids[status.Inode]) = ((status.Inode, entry.Version, status.ChangedNs), entry.Id);
+        _ = isPatched ? _patched.Add(entry.Id) : _patched.Remove(entry.Id);
+    }
+
+    /// <summary>Returns whether an entry was read from an inode with this number.</summary>
+    internal bool Matches(in TreeEntry entry, ulong inode) =>
+        entry.Id < _byId.Count && (_byId[entry.Id].Inode, _byId[entry.Id].Version) == (inode, entry.Version);
+
+    /// <summary>Returns whether an entry was read from this inode, not from an earlier one with its number.</summary>
+    /// <remarks>A later inode is born after the last status change of the earlier one.</remarks>
+    internal bool Matches(in TreeEntry entry, ulong inode, long createdNs) =>
+        Matches(entry, inode) && createdNs <= _byId[entry.Id].ChangedNs;
+
+    /// <summary>Returns the number of the inode from which the entry at a path was read, if that is known.</summary>
+    internal ulong? FindInode(TreePath path) =>
+        tree.TryFind(path, out TreeEntry entry) && entry.Id < _byId.Count && _byId[entry.Id].Version == entry.Version
+            ? _byId[entry.Id].Inode
+            : null;
+
+    internal TreePath? Find(ulong inode) => _ids.TryGetValue(inode, out int id) ? PathOf(id) : null;
+
+    /// <summary>Lists the files that may have changes that nothing has reported.</summary>
+    internal IEnumerable<TreePath> ListPatched() => _patched.Select(PathOf).OfType<TreePath>();
+
+    private TreePath? PathOf(int id) =>
+        tree.FindPath(id, _byId[id].Version) is { } path && path.Root != TreePath.Trash ? path : null;
+}

@@ -1,0 +1,227 @@
+using Graft.Run.Files;
+using Microsoft.Extensions.Logging;
+
+namespace Graft.Run;
+
+/// <summary>Drives the replication of the directories during one run of the application.</summary>
+internal sealed class DirectoryRun : IDisposable
+{
+    internal static readonly string UnwatchedLinks =
+        $"Graft can't watch all files with several hard links, because there are more than {LinkedFiles.WatchesMax} or "
+        + "the limit on inotify watches was reached. Commits may not wait for writes through another link. Skip those "
+        + "files with --exclude, or raise the limit with sysctl fs.inotify.max_user_watches.";
+
+    // The kernel queues 16,384 events by default, and an overflow costs a scan of all roots.
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly ILogger _logger;
+    private readonly SemaphoreSlim _wake = new(0);
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _aborted;
+    private Task _loops = Task.CompletedTask;
+    private volatile bool _hasFailed;
+
+    /// <param name="sync">The replication, which has begun.</param>
+    /// <param name="logger">The node's logger.</param>
+    /// <param name="leading">Canceled when this node loses leadership.</param>
+    internal DirectoryRun(DirectorySync sync, ILogger logger, CancellationToken leading)
+    {
+        (Sync, _logger) = (sync, logger);
+        _aborted = CancellationTokenSource.CreateLinkedTokenSource(leading);
+    }
+
+    internal DirectorySync Sync { get; }
+
+    /// <summary>The root that was replaced from outside during the run, if any.</summary>
+    internal TreePath? Replaced { get; private set; }
+
+    /// <summary>Restores the trash after a wipe, or throws an <see cref="IOException"/>.</summary>
+    internal required Func<Task> Restore { get; init; }
+
+    /// <summary>Called at each poll. Throws an <see cref="IOException"/> if the application must be stopped.</summary>
+    internal required Action Check { get; init; }
+
+    /// <summary>
+    /// Runs work that blocks on files, without ever continuing on the thread that completed an await.
+    /// </summary>
+    /// <remarks>That thread may be applying the log, which must not wait for a large file to be read.</remarks>
+    internal static Task<T> RunIsolatedAsync<T>(Func<Task<T>> work) =>
+        Task
+            .Factory.StartNew(
+                work,
+                CancellationToken.None,
+                TaskCreationOptions.DenyChildAttach,
+                new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler
+            )
+            .Unwrap();
+
+    public void Dispose()
+    {
+        Sync.Dispose();
+        _wake.Dispose();
+        _stopping.Dispose();
+        _aborted.Dispose();
+    }
+
+    /// <summary>Starts replicating in the background, and serving barriers.</summary>
+    /// <param name="foreign">Ends the run because the given root was replaced.</param>
+    /// <param name="fail">Ends the run for the given reason.</param>
+    internal void Start(Action<TreePath> foreign, Action<string> fail)
+    {
+        Sync.IdentifyDatabases();
+        Sync.Wake = Wake;
+        Sync.Replaced = root =>
+        {
+            Replaced = root;
+            foreign(root);
+        };
+        _loops = Task.WhenAll(GuardAsync(PollAsync, fail), RunIsolatedAsync(() => GuardAsync(WorkAsync, fail)));
+    }
+
+    /// <inheritdoc cref="DirectorySync.EndAsync"/>
+    internal async Task EndAsync(bool mayFlush)
+    {
+        // The application may have exited because of an rm -rf that is still under way.
+        long started = TimeProvider.System.GetTimestamp();
+        while (
+            mayFlush
+            && !_aborted.IsCancellationRequested
+            && !_hasFailed
+            && Sync.MayBecomeWiped()
+            && TimeProvider.System.GetElapsedTime(started) < Trash.RetentionMax
+        )
+        {
+            await Task.Delay(PollInterval, CancellationToken.None);
+        }
+
+        if (!mayFlush)
+        {
+            await _aborted.CancelAsync();
+        }
+
+        await _stopping.CancelAsync();
+        await _loops;
+        Sync.Replaced = root => Replaced = root;
+        try
+        {
+            mayFlush =
+                !await RunIsolatedAsync(UndoWipeAsync)
+                && !_aborted.IsCancellationRequested
+                && !_hasFailed
+                && Replaced is null;
+            if (await RunIsolatedAsync(() => Sync.EndAsync(mayFlush, _aborted.Token)) is { } failure)
+            {
+                Log.Warns(_logger, $"The application's last changes to its files were not replicated. {failure}");
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // The mirror moves the files that weren't replicated aside.
+        }
+    }
+
+    // Returns whether there was a wipe.
+    private async Task<bool> UndoWipeAsync()
+    {
+        if (!Sync.HasLostFiles())
+        {
+            return false;
+        }
+
+        Sync.Stop("A replicated directory or database was deleted or replaced from outside.");
+        try
+        {
+            await Sync.Trash.IncludeAmbiguousAsync();
+        }
+        catch (BatchRefusedException refused)
+        {
+            Log.Warns(
+                _logger,
+                "Could not restore the files that were deleted while the application was deleting files too. "
+                    + $"{refused.Message.TrimEnd('.')}. If files are missing, restore them from a backup."
+            );
+        }
+
+        try
+        {
+            await Restore();
+        }
+        catch (IOException exception)
+        {
+            Log.Warns(_logger, exception.Message);
+        }
+
+        return true;
+    }
+
+    private void Wake()
+    {
+        if (_wake.CurrentCount == 0)
+        {
+            _wake.Release();
+        }
+    }
+
+    private async Task<bool> GuardAsync(Func<Task> loop, Action<string> fail)
+    {
+        try
+        {
+            await loop();
+        }
+        catch (OperationCanceledException)
+        {
+            // The run is ending.
+        }
+#pragma warning disable CA1031 // An application whose files aren't replicated must not keep running.
+        catch (Exception exception)
+#pragma warning restore CA1031
+        {
+            string reason = $"The replication of the application's directories failed. {exception.Message}";
+            _hasFailed = true;
+            Sync.Stop(reason);
+            fail(reason);
+        }
+
+        if (_aborted.IsCancellationRequested)
+        {
+            Sync.Stop("The run has ended.");
+        }
+
+        return !_hasFailed;
+    }
+
+    private async Task PollAsync()
+    {
+        using var timer = new PeriodicTimer(PollInterval);
+        while (await timer.WaitForNextTickAsync(_stopping.Token))
+        {
+            Check();
+            if (Sync.Poll())
+            {
+                Wake();
+            }
+        }
+    }
+
+    private async Task WorkAsync()
+    {
+        string? reported = null;
+        bool hasUnwatchedLinks = false;
+        while (true)
+        {
+            await _wake.WaitAsync(_stopping.Token);
+            await Sync.WorkAsync(_aborted.Token);
+            if (Sync.Problem is { } problem && problem != reported)
+            {
+                Log.Warns(_logger, $"Commits fail until the application's files can be replicated. {problem}");
+            }
+
+            reported = Sync.Problem;
+            if (!hasUnwatchedLinks && Sync.HasUnwatchedLinks)
+            {
+                hasUnwatchedLinks = true;
+                Log.Warns(_logger, UnwatchedLinks);
+            }
+        }
+    }
+}

@@ -1,0 +1,401 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using Graft.Run.Files;
+using Graft.Run.Supervisor;
+using Microsoft.Win32.SafeHandles;
+
+namespace Graft.Run;
+
+/// <summary>
+/// The Linux x64 system calls on names in a directory. .NET has no API for them, and can't represent names that aren't
+/// UTF-8. Each returns a negative number on failure, with the reason in <see cref="Linux.Error"/>.
+/// </summary>
+internal static unsafe class FileCalls
+{
+    internal const int WorkingDirectory = -100;
+
+    // Flags of open(2).
+    internal const int ReadOnly = 0;
+    internal const int DirectoryOnly = 0x10000;
+    internal const int DoNotFollow = 0x20000;
+
+    // Values of errno(3).
+    internal const int AlreadyExists = 17;
+    internal const int OtherDevice = 18;
+    internal const int NoSpace = 28;
+    internal const int NotEmpty = 39;
+
+    // The commands F_OFD_GETLK and F_OFD_SETLK, and the lock types, of fcntl(2). The offset spells "Graft".
+    private const int TestLock = 36;
+    private const int SetLock = 37;
+    private const long SharedLock = 0;
+    private const long ExclusiveLock = 1;
+    private const long NoLock = 2;
+    private const long LockOffset = 0x4772616674;
+
+    // F_GETFL and F_SETFL.
+    private const int GetFlags = 3;
+    private const int SetFlags = 4;
+
+    private const int NotDirectory = 20;
+    private const int LinkLoop = 40;
+    private const int SymbolicLinkItself = 0x100;
+    private const long NsPerSecond = 1_000_000_000;
+
+    /// <summary>Whether the last call failed because its path leads nowhere, or through a symbolic link.</summary>
+    internal static bool IsMissing => Linux.Error is Linux.NoEntry or NotDirectory or LinkLoop;
+
+    internal static int Open(int directory, ReadOnlySpan<byte> name, int flags, int mode = 0) =>
+        At(Number.OpenAt, directory, name, flags | Linux.CloseOnExecute, mode);
+
+    /// <summary>Takes ownership of a descriptor, and prepares it for <see cref="RandomAccess"/>.</summary>
+    /// <remarks>
+    /// Files are opened with O_NONBLOCK, in case a FIFO has taken their place. With that flag, .NET 11 ignores the
+    /// offset of a read or write, and uses the descriptor's position instead.
+    /// </remarks>
+    /// <exception cref="IOException">The flag couldn't be cleared. The descriptor has been closed.</exception>
+    internal static SafeFileHandle ToHandle(int descriptor)
+    {
+        int flags = Call(Number.FileControl, descriptor, GetFlags);
+        if (
+            flags < 0
+            || (
+                (flags & Linux.DoNotWait) != 0
+                && Call(Number.FileControl, descriptor, SetFlags, flags & ~Linux.DoNotWait) < 0
+            )
+        )
+        {
+            Close(descriptor);
+            throw new IOException($"Could not set the flags of an open file: {Linux.Describe(Linux.Error)}.");
+        }
+
+        return new SafeFileHandle(descriptor, ownsHandle: true);
+    }
+
+    /// <summary>Closes a descriptor, and preserves the error of the previous call.</summary>
+    internal static void Close(int descriptor)
+    {
+        int error = Linux.Error;
+        Call(Number.Close, descriptor);
+        Marshal.SetLastPInvokeError(error);
+    }
+
+    /// <summary>Makes a descriptor refer to another one's file, atomically.</summary>
+    internal static int Replace(int descriptor, int with) =>
+        Call(Number.Duplicate3, with, descriptor, Linux.CloseOnExecute);
+
+    internal static int Stat(int directory, ReadOnlySpan<byte> name, bool follows, out RawStatus status)
+    {
+        fixed (RawStatus* to = &status)
+        {
+            return At(Number.StatusAt, directory, name, (nint)to, follows ? 0 : SymbolicLinkItself);
+        }
+    }
+
+    internal static int Stat(int descriptor, out RawStatus status)
+    {
+        fixed (RawStatus* to = &status)
+        {
+            return Call(Number.FileStatus, descriptor, (nint)to);
+        }
+    }
+
+    /// <summary>Returns when a file was created, or null if that is unknown (statx(2)).</summary>
+    internal static DateTime? ReadCreationTime(ReadOnlySpan<byte> path) =>
+        ReadCreationTime(WorkingDirectory, path, follows: true);
+
+    /// <inheritdoc cref="ReadCreationTime(ReadOnlySpan{byte})"/>
+    internal static DateTime? ReadCreationTime(int directory, ReadOnlySpan<byte> name, bool follows)
+    {
+        // STATX_BTIME, and the position of stx_btime in units of 8 bytes.
+        const int BirthTime = 0x800;
+        const int Position = 10;
+        long* status = stackalloc long[32];
+        return
+            At(Number.ExtendedStatus, directory, name, follows ? 0 : SymbolicLinkItself, BirthTime, (nint)status) == 0
+            && (status[0] & BirthTime) != 0
+            && status[Position] > 0
+            ? DateTime
+                .UnixEpoch.AddSeconds(status[Position])
+                .AddTicks((status[Position + 1] & uint.MaxValue) / TimeSpan.NanosecondsPerTick)
+            : null;
+    }
+
+    /// <summary>Returns the type of a descriptor's file system (statfs(2)), or 0.</summary>
+    internal static long FileSystemType(int descriptor)
+    {
+        long* status = stackalloc long[16];
+        return Call(Number.FileSystemStatus, descriptor, (nint)status) == 0 ? status[0] : 0;
+    }
+
+    /// <inheritdoc cref="ILocalFile.FindData"/>
+    internal static long FindData(int descriptor, long offset) =>
+        FindData(descriptor, offset, FileSystemType(descriptor));
+
+    internal static long FindData(int descriptor, long offset, long fileSystemType)
+    {
+        // OpenZFS without its fix for issue 15526 can report a hole in data that was just written.
+        const long Zfs = 0x2FC12FC1;
+        if (fileSystemType == Zfs)
+        {
+            return offset;
+        }
+
+        // SEEK_DATA fails with ENXIO if only a hole follows (lseek(2)).
+        const int SeekData = 3;
+        const int NoData = 6;
+        long found = Linux.Call((SystemCall)Number.Seek, descriptor, (nint)offset, SeekData);
+        return found >= 0 ? found
+            : Linux.Error == NoData ? long.MaxValue
+            : offset;
+    }
+
+    /// <summary>Returns whether a descriptor has a priority event, without waiting (poll(2)).</summary>
+    internal static bool HasPriorityEvent(int descriptor)
+    {
+        const int Priority = 2;
+        int* request = stackalloc int[] { descriptor, Priority };
+        return Call(Number.Poll, (nint)request, 1) != 0;
+    }
+
+    internal static int ReadNames(int directory, List<byte[]> names)
+    {
+        // The layout of struct linux_dirent64 (getdents(2)).
+        const int LengthOffset = 16;
+        const int NameOffset = 19;
+        const int Size = 16 << 10;
+        byte* buffer = stackalloc byte[Size];
+        int length;
+        while ((length = Call(Number.ReadDirectory, directory, (nint)buffer, Size)) > 0)
+        {
+            for (var entries = new ReadOnlySpan<byte>(buffer, length); !entries.IsEmpty; )
+            {
+                int size = BinaryPrimitives.ReadUInt16LittleEndian(entries[LengthOffset..]);
+                ReadOnlySpan<byte> name = entries[NameOffset..size];
+                name = name[..name.IndexOf((byte)0)];
+                if (!name.SequenceEqual("."u8) && !name.SequenceEqual(".."u8))
+                {
+                    names.Add(name.ToArray());
+                }
+
+                entries = entries[size..];
+            }
+        }
+
+        return length;
+    }
+
+    internal static int ReadLink(int directory, ReadOnlySpan<byte> name, Span<byte> to)
+    {
+        fixed (byte* start = to)
+        {
+            return At(Number.ReadLinkAt, directory, name, (nint)start, to.Length);
+        }
+    }
+
+    internal static int CreateDirectory(int directory, ReadOnlySpan<byte> name, int mode) =>
+        At(Number.CreateDirectoryAt, directory, name, mode);
+
+    internal static int CreateLink(int directory, ReadOnlySpan<byte> name, ReadOnlySpan<byte> target)
+    {
+        fixed (byte* targetText = Terminate(target))
+        fixed (byte* nameText = Terminate(name))
+        {
+            return Call(Number.SymbolicLinkAt, (nint)targetText, directory, (nint)nameText);
+        }
+    }
+
+    internal static int Rename(int directory, ReadOnlySpan<byte> name, int toDirectory, ReadOnlySpan<byte> toName)
+    {
+        fixed (byte* to = Terminate(toName))
+        {
+            return At(Number.RenameAt, directory, name, toDirectory, (nint)to);
+        }
+    }
+
+    internal static int Delete(int directory, ReadOnlySpan<byte> name, bool isDirectory)
+    {
+        const int RemoveDirectory = 0x200;
+        return At(Number.UnlinkAt, directory, name, isDirectory ? RemoveDirectory : 0);
+    }
+
+    internal static int SetOwner(int directory, ReadOnlySpan<byte> name, uint user, uint group) =>
+        At(Number.ChangeOwnerAt, directory, name, (nint)user, (nint)group, SymbolicLinkItself);
+
+    /// <summary>
+    /// Sets the mode through /proc, because fchmodat would follow a link and fchmod needs read access.
+    /// </summary>
+    internal static int SetMode(int descriptor, int mode) =>
+        At(Number.ChangeModeAt, WorkingDirectory, PathOf(descriptor), mode);
+
+    internal static int SetModified(int directory, ReadOnlySpan<byte> name, long modifiedNs)
+    {
+        const long Omit = (1 << 30) - 2;
+        long seconds = Math.DivRem(modifiedNs, NsPerSecond, out long rest);
+        long* times = stackalloc long[]
+        {
+            0,
+            Omit,
+            rest < 0 ? seconds - 1 : seconds,
+            rest < 0 ? rest + NsPerSecond : rest,
+        };
+        return At(Number.SetTimesAt, directory, name, (nint)times, SymbolicLinkItself);
+    }
+
+    internal static int FlushFileSystem(int descriptor) => Call(Number.FlushFileSystem, descriptor);
+
+    /// <summary>
+    /// Takes a shared lock on one byte of a directory, and returns whether nobody else has it. Unlike flock, this can't
+    /// conflict with an application that locks its data directory.
+    /// </summary>
+    internal static bool TryLock(int directory)
+    {
+        long* range = stackalloc long[] { SharedLock, LockOffset, 1, 0 };
+        Call(Number.FileControl, directory, SetLock, (nint)range);
+        range[0] = ExclusiveLock;
+        return Call(Number.FileControl, directory, TestLock, (nint)range) < 0 || (range[0] & 0xFFFF) == NoLock;
+    }
+
+    /// <summary>
+    /// Releases the lock of <see cref="TryLock"/>. Closing isn't enough, because a child process that is starting has
+    /// a copy of the descriptor until its exec (fcntl(2), "Open file description locks").
+    /// </summary>
+    internal static void Unlock(int directory)
+    {
+        long* range = stackalloc long[] { NoLock, LockOffset, 1, 0 };
+        Call(Number.FileControl, directory, SetLock, (nint)range);
+    }
+
+    internal static int CreateWatcher() => Call(Number.WatcherCreate, Linux.DoNotWait | Linux.CloseOnExecute);
+
+    internal static int AddWatch(int watcher, int directory, int mask) =>
+        At(Number.WatcherAdd, watcher, PathOf(directory), mask);
+
+    internal static int RemoveWatch(int watcher, int watch) => Call(Number.WatcherRemove, watcher, watch);
+
+    internal static int Read(int descriptor, Span<byte> to)
+    {
+        fixed (byte* start = to)
+        {
+            return Call(Number.Read, descriptor, (nint)start, to.Length);
+        }
+    }
+
+    private static byte[] PathOf(int descriptor) => System.Text.Encoding.ASCII.GetBytes($"/proc/self/fd/{descriptor}");
+
+    private static byte[] Terminate(ReadOnlySpan<byte> text) => [.. text, 0];
+
+    private static int At(Number call, int directory, ReadOnlySpan<byte> name, nint c = 0, nint d = 0, nint e = 0)
+    {
+        Span<byte> text =
+            name.Length <= TreePath.NameBytesMax ? stackalloc byte[name.Length + 1] : new byte[name.Length + 1];
+        name.CopyTo(text);
+        text[^1] = 0;
+        fixed (byte* start = text)
+        {
+            return Call(call, directory, (nint)start, c, d, e);
+        }
+    }
+
+    private static int Call(Number call, nint a = 0, nint b = 0, nint c = 0, nint d = 0, nint e = 0)
+    {
+        int result;
+        do
+        {
+            result = (int)Linux.Call((SystemCall)call, a, b, c, d, e);
+        } while (result < 0 && Linux.Error == Linux.Interrupted && call != Number.Close);
+        return result;
+    }
+
+    /// <summary>The kernel's struct stat.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 144)]
+    internal readonly struct RawStatus
+    {
+        [FieldOffset(0)]
+        internal readonly ulong Device;
+
+        [FieldOffset(8)]
+        internal readonly ulong Inode;
+
+        [FieldOffset(16)]
+        private readonly ulong _links;
+
+        [FieldOffset(24)]
+        internal readonly uint Mode;
+
+        [FieldOffset(28)]
+        private readonly uint _user;
+
+        [FieldOffset(32)]
+        private readonly uint _group;
+
+        [FieldOffset(48)]
+        private readonly long _size;
+
+        [FieldOffset(88)]
+        private readonly long _modifiedSeconds;
+
+        [FieldOffset(96)]
+        private readonly long _modifiedNs;
+
+        [FieldOffset(104)]
+        private readonly long _changedSeconds;
+
+        [FieldOffset(112)]
+        private readonly long _changedNs;
+
+        internal LocalKind Kind =>
+            (Mode >> 12) switch
+            {
+                4 => LocalKind.Directory,
+                8 => LocalKind.File,
+                10 => LocalKind.Link,
+                _ => LocalKind.Special,
+            };
+
+        internal bool IsSameFile(in RawStatus other) => (Device, Inode) == (other.Device, other.Inode);
+
+        /// <summary>Converts the metadata. A file on another device than its root's gets a distinct number.</summary>
+        internal LocalStatus ToLocal(ulong rootDevice) =>
+            new(
+                Kind,
+                Device == rootDevice ? Inode : Inode ^ ulong.RotateRight(Device, 32),
+                _size,
+                new EntryAttributes((ushort)(Mode & 0xFFF), _user, _group, ToNs(_modifiedSeconds, _modifiedNs)),
+                ToNs(_changedSeconds, _changedNs),
+                _links
+            );
+
+        // Archives can give a file a time beyond the years 1678 to 2262, which 64 bits of nanoseconds cover.
+        private static long ToNs(long seconds, long ns) =>
+            (Math.Clamp(seconds, long.MinValue / NsPerSecond, (long.MaxValue / NsPerSecond) - 1) * NsPerSecond) + ns;
+    }
+
+    private enum Number
+    {
+        Read = 0,
+        Close = 3,
+        FileStatus = 5,
+        Poll = 7,
+        Seek = 8,
+        FileControl = 72,
+        FileSystemStatus = 138,
+        ReadDirectory = 217,
+        WatcherAdd = 254,
+        WatcherRemove = 255,
+        OpenAt = 257,
+        CreateDirectoryAt = 258,
+        ChangeOwnerAt = 260,
+        StatusAt = 262,
+        UnlinkAt = 263,
+        RenameAt = 264,
+        SymbolicLinkAt = 266,
+        ReadLinkAt = 267,
+        ChangeModeAt = 268,
+        SetTimesAt = 280,
+        Duplicate3 = 292,
+        WatcherCreate = 294,
+        FlushFileSystem = 306,
+        ExtendedStatus = 332,
+    }
+}

@@ -1,0 +1,20 @@
+using System.Buffers.Binary;
+using Graft.Run.Supervisor;
+
+namespace Graft.Run;
+
+/// <summary>Checks the supervisor, which is of another release if the executable was replaced under the node.</summary>
+internal static class SupervisorVersion
+{
+    /// <summary>Returns null, or why the node can't work with this supervisor.</summary>
+    internal static string? FindProblem(MessageHeader hello, ReadOnlySpan<byte> body, bool hasDirectories) =>
+        BinaryPrimitives.ReadInt32LittleEndian(body) is not MessageHeader.Protocol and int version
+            ? $"The supervisor uses protocol version {version}, but this node requires version "
+                + $"{MessageHeader.Protocol}."
+        // Without the targets and failures of renames, the node can't determine whose deletions to undo.
+        : hasDirectories && hello.Flags != MessageHeader.Yes
+            ? "The application can't start with --files, because the installed graft executable is older than this "
+                + "running node. Install the node's release again. Restart the node only if you are rolling back an "
+                + "upgrade that isn't finalized."
+        : null;
+}

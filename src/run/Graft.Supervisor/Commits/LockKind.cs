@@ -1,9 +1,0 @@
-namespace Graft.Supervisor;
-
-/// <summary>The kind of a file lock, with the values of <c>fcntl</c>.</summary>
-internal enum LockKind : short
-{
-    Read = 0,
-    Write = 1,
-    None = 2,
-}

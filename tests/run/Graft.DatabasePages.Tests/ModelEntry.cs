@@ -1,4 +1,0 @@
-namespace Graft.DatabasePages.Tests;
-
-/// <summary>An entry of a <see cref="TreeModel"/>.</summary>
-internal sealed record ModelEntry(TreeEntryKind Kind, EntryAttributes Attributes, ulong Version, byte[] Contents);

@@ -1,0 +1,188 @@
+using Graft.Testing;
+
+namespace Graft.Run.Supervisor.Tests;
+
+/// <summary>Runs real SQLite applications that create their own database, in every journal and locking mode.</summary>
+[Trait("Tier", "All")]
+public sealed class JournalModeTests : IDisposable
+{
+    private const string Exclusive = "pragma locking_mode=exclusive;";
+
+    private readonly ProgramFolder _folder = new() { StartsInWalMode = false };
+
+    public static TheoryData<string> Modes =>
+        [
+            "pragma journal_mode=delete",
+            "pragma journal_mode=truncate",
+            "pragma journal_mode=persist",
+            "pragma journal_mode=wal",
+            Exclusive + "pragma journal_mode=delete",
+            Exclusive + "pragma journal_mode=wal",
+            "pragma journal_mode=wal; create table first(a);" + Exclusive + "select 1",
+        ];
+
+    public void Dispose() => _folder.Dispose();
+
+    [Theory]
+    [MemberData(nameof(Modes))]
+    public void A_commit_succeeds_only_if_the_node_accepts_it(string mode)
+    {
+        using NodeDouble node = StartShell(mode);
+        node.Ask("create table t(a)");
+
+        node.IsRefusing = true;
+        Assert.Equal("disk I/O error", node.Ask("insert into t values(randomblob(20000))"));
+        Assert.Equal("[(0,)]", node.Ask("select count(*) from t"));
+        node.IsRefusing = false;
+        Assert.Equal("[]", node.Ask("insert into t values(2)"));
+
+        Assert.Equal("[(2,)]", _folder.QueryCopy("select * from t"));
+        Finish(node);
+    }
+
+    [Theory]
+    [InlineData("pragma journal_mode=delete")]
+    [InlineData(Exclusive + "pragma journal_mode=truncate")]
+    [InlineData(Exclusive + "pragma journal_mode=wal")]
+    public void Spills_savepoints_vacuums_and_attached_databases_are_replicated(string mode)
+    {
+        using NodeDouble node = _folder.StartWith(["app.db", "second.db"], "python3", "-c", Writers.Mixed, "2", mode);
+
+        Assert.Equal((0, "ok\n", ""), (node.WaitForExit(), node.Output, node.Errors));
+
+        _folder.AssertCopied();
+    }
+
+    [Theory]
+    [InlineData("pragma journal_mode=delete")]
+    [InlineData("pragma journal_mode=persist")]
+    public void Writers_that_are_killed_at_any_moment_lose_no_confirmed_commit(string mode)
+    {
+        File.WriteAllText(Path.Join(_folder.Folder, "killed.py"), Writers.Killed);
+        using NodeDouble node = _folder.Start(
+            "sh",
+            "-c",
+            """
+            until [ "$(cat confirmed | wc -l)" -gt "$1" ]; do python3 killed.py $((n += 100000)) 0.5 "$0" || exit; done
+            python3 -c "import sqlite3; sqlite3.connect('app.db').executescript('insert into c values(1)')"
+            """,
+            mode,
+            $"{TestTier.Size(quick: 30, all: 100, soak: 3000)}"
+        );
+
+        Assert.Equal(0, node.WaitForExit());
+
+        _folder.AssertCopied();
+        _folder.AssertConfirmed();
+    }
+
+    [Fact]
+    public void The_application_can_change_modes_the_page_size_and_auto_vacuum()
+    {
+        using NodeDouble node = StartShell(
+            "pragma page_size=1024; pragma auto_vacuum=incremental; create table t as select randomblob(90000) a"
+        );
+
+        foreach (
+            string sql in (string[])
+                [
+                    "pragma journal_mode=wal",
+                    "insert into t values(1)",
+                    "pragma journal_mode=persist",
+                    "pragma page_size=16384",
+                    "vacuum",
+                    "pragma page_size=512",
+                    "vacuum",
+                    "pragma journal_mode=wal",
+                    "insert into t values(2)",
+                ]
+        )
+        {
+            Assert.StartsWith("[", node.Ask(sql), StringComparison.Ordinal);
+        }
+
+        Assert.Equal(
+            "[(512, 2, 3, 'ok')]",
+            _folder.QueryCopy(
+                "select p.*, a.*, (select count(*) from t), i.* "
+                    + "from pragma_page_size p, pragma_auto_vacuum a, pragma_integrity_check i"
+            )
+        );
+        Finish(node);
+    }
+
+    [Theory]
+    [InlineData("", "memory")]
+    [InlineData("create table t(a)", "off")]
+    [InlineData("pragma journal_mode=wal; create table t(a)", "memory")]
+    public void Writes_without_a_journal_fail_with_the_reason(string before, string mode)
+    {
+        using NodeDouble node = StartShell(before);
+
+        string[] answers = [node.Ask($"pragma journal_mode={mode}"), node.Ask("create table lost(a)")];
+
+        Assert.Contains("disk I/O error", answers);
+        node.WaitFor(() => node.Found.Any(found => found.Text.Contains("MEMORY and OFF", StringComparison.Ordinal)));
+        Assert.Contains(node.Found, static found => found.What == Finding.Refusal);
+        node.EndInput();
+        Assert.Equal(0, node.WaitForExit());
+        _folder.AssertCopied();
+    }
+
+    [Fact]
+    public void Without_a_quorum_a_journal_writer_waits_and_others_can_read()
+    {
+        using NodeDouble node = StartShell("create table t(a)");
+        node.Send(NodeMessage.Majority, 0, 0);
+        node.WaitForLog("Quorum lost");
+        node.Type("insert into t values(1)");
+        node.WaitFor(() => File.Exists(_folder.Database + "-journal"));
+
+        string read = _folder.Type(
+            "python3",
+            "-c",
+            "import sqlite3; print(sqlite3.connect('app.db').execute('select * from t').fetchall())"
+        );
+        node.Send(NodeMessage.Majority, MessageHeader.Yes, 0);
+
+        Assert.Equal("[]", read);
+        Finish(node);
+        Assert.Equal("[(1,)]", _folder.QueryCopy("select * from t"));
+    }
+
+    [Fact]
+    public void A_rejected_part_of_a_multi_database_commit_ends_the_run_before_it_is_confirmed()
+    {
+        using NodeDouble node = StartShell(
+            "attach 'second.db' as s; create table t(a); create table s.t(a); begin; insert into main.t values(1); "
+                + "insert into s.t values(1)",
+            "second.db"
+        );
+        string before = node.Output;
+        node.IsRefusing = true;
+
+        node.Type("commit");
+
+        Assert.Equal((128 + Linux.Kill, before), (node.WaitForExit(), node.Output));
+        Assert.Contains("multi-database commit", node.Failure, StringComparison.Ordinal);
+    }
+
+    private NodeDouble StartShell(string sql, params string[] others)
+    {
+        NodeDouble node = _folder.StartWith(["app.db", .. others], "python3", "-c", ProgramFolder.Shell);
+        foreach (string statement in sql.Split(';'))
+        {
+            Assert.StartsWith("[", node.Ask(statement), StringComparison.Ordinal);
+        }
+
+        return node;
+    }
+
+    private void Finish(NodeDouble node)
+    {
+        node.EndInput();
+        Assert.Equal((0, null), (node.WaitForExit(), node.Failure));
+        Assert.Contains(" 0 system calls rejected", node.Log[^1], StringComparison.Ordinal);
+        _folder.AssertCopied();
+    }
+}

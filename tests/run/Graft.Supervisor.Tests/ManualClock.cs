@@ -1,9 +1,0 @@
-namespace Graft.Supervisor.Tests;
-
-/// <summary>A clock that only the test advances.</summary>
-internal sealed class ManualClock : TimeProvider
-{
-    internal long Now { get; set; }
-
-    public override long GetTimestamp() => Now;
-}
