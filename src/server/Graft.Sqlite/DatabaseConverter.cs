@@ -161,10 +161,11 @@ internal sealed class DatabaseConverter(GraftGroup group, SqliteStateMachine mac
 
     private async Task<string?> SwitchAsync(CommandSender? sender, CancellationToken cancellation)
     {
-        string? obstacle = await group.SwitchPreflight.CompareStatesAsync(
-            StepTimeout + machine.DigestTime,
-            cancellation
-        ) ?? await WriteAsync(machine.WithSender(machine.SwitchCommand(onlyIfNew: false), sender), cancellation);
+        // A member that restarts during the comparison never reports, which is likely in a rolling upgrade. So only a
+        // repeated attempt allows for a slow disk.
+        TimeSpan timeout = (LastFailure is null ? TimeoutMin + machine.DigestTime : StepTimeout) + machine.DigestTime;
+        string? obstacle = await group.SwitchPreflight.CompareStatesAsync(timeout, cancellation)
+            ?? await WriteAsync(machine.WithSender(machine.SwitchCommand(onlyIfNew: false), sender), cancellation);
 
         // Another node may have switched the database in the meantime.
         return machine.Replication == ReplicationMode.Effects ? null : obstacle;

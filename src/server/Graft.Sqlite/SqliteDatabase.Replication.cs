@@ -90,6 +90,21 @@ public sealed partial class SqliteDatabase
         }
     }
 
+    /// <summary>Waits until the database supports transactions and writes through SQL connections.</summary>
+    /// <exception cref="RejectedException">The conversion is blocked, or takes too long.</exception>
+    private async ValueTask RequireConnectionsAsync(string action, TimeSpan timeout, CancellationToken cancellation)
+    {
+        if (Machine.Conversion.BlocksConnections)
+        {
+            await AwaitConversionAsync(timeout, cancellation);
+        }
+
+        if (Machine.Conversion.BlocksConnections)
+        {
+            Machine.Conversion.ThrowIfPending(action);
+        }
+    }
+
     // Agrees on the engine of a new database, and switches it to effects replication if this node has an executor.
     private async ValueTask<WriteResult> ProposeEngineAsync(WriteOptions options, CancellationToken cancellation)
     {

@@ -72,8 +72,7 @@ public sealed partial class SqliteDatabase
         options = SqlTransactionOptions.Validate(options);
         options = timeout > TimeSpan.Zero ? options with { LockTimeout = timeout } : options;
         await AgreeBeforeAsync(timeout, cancellation);
-        await AwaitConversionAsync(timeout, cancellation);
-        Machine.Conversion.ThrowIfPending("begin a transaction");
+        await RequireConnectionsAsync("begin a transaction", timeout, cancellation);
         OpenTransaction? open = null;
         RejectedException? rejection = null;
         ReadConsistency level = options.Consistency with { PrecedesLock = Machine.Transactions.Locks(options) };

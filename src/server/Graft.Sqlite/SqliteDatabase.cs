@@ -88,23 +88,22 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     {
         CallerContext.Leave();
         await AgreeBeforeAsync(options.Timeout, cancellation);
+
+        // The retry of a request that an older node has accepted only fetches the first result, so no check applies.
         if (
-            Machine.Conversion.IsPending
+            Machine.Conversion.BlocksConnections
             && (request.Connection is not null || (request.ExpectsRowCounts && !Machine.ExpectsRowCounts))
+            && !await Group.Sessions.IsSettledAsync(options, cancellation)
         )
         {
-            await AwaitConversionAsync(options.Timeout, cancellation);
-            Machine.Conversion.ThrowIfPending(
-                request.Connection is null ? "check row counts" : SqliteStateMachine.WriteOnConnection
-            );
+            string action = request.Connection is null ? "check row counts" : SqliteStateMachine.WriteOnConnection;
+            await RequireConnectionsAsync(action, options.Timeout, cancellation);
         }
 
         byte[] command = SqlWire.Encode(request);
         byte[]? atomic = Machine.MakeTransactionAtomic(command, out bool isUnsafe);
         command = atomic ?? command;
         command = Machine.RemoveItemsWithSurplus(command) ?? command;
-
-        // The retry of a request that an older node has accepted only fetches the first result.
         if (isUnsafe && !await Group.Sessions.IsSettledAsync(options, cancellation))
         {
             throw new RejectedException(RejectReason.Malformed, TransactionPrecheck.NotAlone);

@@ -69,16 +69,16 @@ public sealed partial class SqliteStateMachine : ICommandGate, ISetupGate
         return converter;
     }
 
-    private static string? FindGatedAction(ReadOnlyMemory<byte> command)
+    private string? FindGatedAction(ReadOnlyMemory<byte> command)
     {
         try
         {
             switch (SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body))
             {
-                case SqlCommandKind.Statements:
+                case SqlCommandKind.Statements when Conversion.BlocksConnections:
                     SqlCommandCodec.ReadHead(body, out SqlItemReader items);
                     return ConnectionParameter.Read(items) is null ? null : WriteOnConnection;
-                case SqlCommandKind.Transaction:
+                case SqlCommandKind.Transaction when Conversion.BlocksConnections:
                     return "commit a transaction";
                 case SqlCommandKind.Setting or SqlCommandKind.ChangeRetention:
                     return "change this setting";

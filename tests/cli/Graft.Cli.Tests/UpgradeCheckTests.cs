@@ -78,6 +78,16 @@ public sealed class UpgradeCheckTests
             StringComparison.Ordinal
         );
 
+    [Theory]
+    [InlineData("0.6.0", "don't upgrade any node")]
+    [InlineData("0.7.0", "can continue")]
+    public void An_earlier_change_of_the_rules_must_finish_before_the_upgrade_begins(string first, string expected) =>
+        Assert.Contains(
+            expected,
+            Look(voters: 3, down: 0, [first, "0.6.0", "0.6.0"], witness: null, library: "uses SQL rules version 6"),
+            StringComparison.Ordinal
+        );
+
     [Fact]
     public void An_up_to_date_cluster_gets_no_upgrade_advice() =>
         Assert.Equal("", Look(voters: 3, down: 0, "0.7.0", "0.8.0", ""));
@@ -85,7 +95,14 @@ public sealed class UpgradeCheckTests
     private static string Look(int voters, int down, params string[] versions) =>
         Look(voters, down, versions, witness: null);
 
-    private static string Look(int voters, int down, string[] versions, int? witness, string? note = null)
+    private static string Look(
+        int voters,
+        int down,
+        string[] versions,
+        int? witness,
+        string? note = null,
+        string library = ""
+    )
     {
         ulong[] ids = [.. Enumerable.Range(1, voters).Select(static id => (ulong)id)];
         var members = Membership.Of(ids);
@@ -119,6 +136,7 @@ public sealed class UpgradeCheckTests
                         {
                             Version = version,
                             IsWitness = i == witness,
+                            Library = library,
                             Program = note is null ? "" : "site",
                             ProgramState =
                                 note is null ? null

@@ -8,7 +8,7 @@ internal static class ConversionRules
     internal static readonly ConditionKind Conversion = new(
         "conversion",
         HealthQuestion.Write,
-        "A database has old SQL rules or replicates statements, so it refuses transactions. The condition is failing "
+        "A database has old SQL rules or replicates statements, so it refuses some requests. The condition is failing "
             + "if something blocks the conversion.",
         "Remove the [obstacle](../server/replication-modes.md)."
     );
@@ -42,8 +42,8 @@ internal static class ConversionRules
         {
             yield return Conversion.Failing(
                 blocked,
-                "until then, transactions and writes through SQL connections are refused. Queries, backups, membership "
-                    + "changes and plain writes work",
+                "until then, transactions and writes through SQL connections can be refused. Queries, backups, "
+                    + "membership changes and plain writes work",
                 Help
             );
         }
@@ -57,9 +57,9 @@ internal static class ConversionRules
         }
         else if (Find(facts, Pending) is { } database)
         {
-            string reason = $"{database} is being converted";
+            string reason = $"{database} is waiting for its conversion";
             yield return Conversion
-                .Warning(reason, "transactions wait until the leader has finished", Help)
+                .Warning(reason, "only an upgraded leader converts a database, and some requests wait for that", Help)
                 .Announced(reason);
         }
     }

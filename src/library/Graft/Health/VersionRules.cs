@@ -82,7 +82,10 @@ internal static class VersionRules
         // The switch to new SQL rules doesn't wait for witnesses.
         string last = facts.Reports.Exists(static each => each.Vitals.IsWitness) ? "node other than a witness" : "node";
         int done = facts.Reports.Count - older.Count;
-        yield return isSound && facts.Default.View is { IsChanging: false }
+
+        // An earlier change of the SQLite library or of the SQL rules must finish first.
+        bool isSettled = done > 0 || !facts.Reports.Exists(static each => each.Vitals.Library.Length > 0);
+        yield return isSound && isSettled && facts.Default.View is { IsChanging: false }
             ? Upgrade.Ok(
                 done == 0
                     ? $"the cluster is ready for a rolling upgrade to graft {offered}, one node at a time"

@@ -266,13 +266,17 @@ internal sealed class ReplicaServices
     {
         const string Action = "begin a transaction";
         IReplica replica = ForClient(_current());
-        if (Conversion.Obstacle is not null && Conversion.WhyNot(Action) is { } reason)
+        if (Conversion.BlocksConnections)
         {
-            // Unlike other rejections, this one reaches a remote client as an error that it doesn't retry.
-            throw new TransactionRefusedException(new SqlFailure(SqlFailure.OfRequest, ResultCode.Error, reason));
+            if (Conversion.Obstacle is not null && Conversion.WhyNot(Action) is { } reason)
+            {
+                // Unlike other rejections, this one reaches a remote client as an error that it doesn't retry.
+                throw new TransactionRefusedException(new SqlFailure(SqlFailure.OfRequest, ResultCode.Error, reason));
+            }
+
+            Conversion.ThrowIfPending(Action);
         }
 
-        Conversion.ThrowIfPending(Action);
         return replica.Mode == ReplicationMode.Effects
             ? replica.Transactions ?? throw NotOpen
             : throw new OverloadedException(

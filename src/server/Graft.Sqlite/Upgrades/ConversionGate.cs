@@ -25,6 +25,13 @@ internal sealed class ConversionGate(ClusterEngineConfig config, Func<bool> isWr
     /// <summary>Whether the database exists, and still needs a step of the conversion.</summary>
     internal bool IsPending => config.InForce is not null && (!config.ReplicatesEffects() || config.NeedsNewerRules);
 
+    /// <summary>
+    /// Whether transactions and writes through SQL connections must wait. They need the mode, but not the last rules,
+    /// so they continue during a rolling upgrade while an older leader leaves the rules unchanged.
+    /// </summary>
+    internal bool BlocksConnections =>
+        IsPending && !(config.ReplicatesEffects() && config.Current.Rules.CarriesConnections);
+
     /// <inheritdoc cref="SqliteOptions.HoldsConversion"/>
     internal bool IsHeld
     {

@@ -93,6 +93,56 @@ public sealed class ConversionTests
             await old.Cluster.AssertIdenticalAsync("3");
         });
 
+    [Theory]
+    [InlineData(5)]
+    [InlineData(6)]
+    public void Transactions_continue_under_effects_while_the_leader_leaves_the_rules_unchanged(int rules) =>
+        MemoryCluster.Play(async world =>
+        {
+            using var old = new OldCluster(new ReplicaCluster(world, ReplicationMode.Effects));
+            old.Cluster.Change = (_, options) => options with { Rules = RuleSets.All[rules - 1] };
+            await world.StartThreeAsync();
+            await old.Cluster.WriteAsync("a", Create);
+            old.Cluster.Change = static (_, options) => options with { HoldsConversion = true };
+            foreach (string name in (string[])["b", "c", "a"])
+            {
+                await world.StopAsync(name);
+                await world.StartAsync(name, name == "a" ? "b" : "a");
+                await old.PassAsync(5);
+            }
+
+            SqlRequest carrying = TestDatabase.Request(Insert) with { Connection = ConnectionState.Initial };
+            foreach (string name in (string[])["a", "b", "c"])
+            {
+                await old.CommitAsync(name);
+                await old.Cluster[name].ExecuteAsync(carrying, default, None);
+            }
+
+            Assert.All(old.Machines, each =>
+                Assert.Equal((true, rules), (each.Conversion.IsPending, each.SqlRulesVersion))
+            );
+            await old.Cluster.AssertIdenticalAsync("6");
+        });
+
+    [Fact]
+    public void The_retry_of_a_write_that_passed_no_gate_gets_its_result() => Play(RuleSets.Seventh, static async old =>
+        {
+            SqliteDatabase leader = old.Cluster["a"];
+            SqlRequest carrying = TestDatabase.Request(Insert) with { Connection = ConnectionState.Initial };
+            var numbered = new WriteOptions
+            {
+                Session = await leader.Group.OpenSessionAsync(TimeSpan.FromHours(1)),
+                Sequence = 1,
+            };
+            WriteResult first = await leader.Group.WriteCheckedAsync(SqlWire.Encode(carrying), numbered, None);
+
+            SqlWritten retried = await leader.ExecuteAsync(carrying, numbered, None);
+            SqlWritten forwarded = await old.Cluster["b"].ExecuteAsync(carrying, numbered, None);
+
+            Assert.Equal((first.Index, first.Index), (retried.Index, forwarded.Index));
+            Assert.Equal("1", await old.Cluster.ReadAsync("a", ReplicaCluster.Count));
+        });
+
     [Fact]
     public void A_step_that_fails_is_repeated_ever_more_rarely_and_at_once_on_request() =>
         Play(RuleSets.Second, static async old =>
