@@ -160,8 +160,19 @@ internal sealed partial class GroupActor
     internal WriteLock? WriteLock => _writes.Pipeline?.Lock;
 
     /// <inheritdoc cref="WriteIntake.Admit"/>
-    internal ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command, bool isFromNode) =>
-        Contracts.Admit(isFromNode ? command : _intake.Unmark(command));
+    internal ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command, in WriteOptions options, bool isFromNode)
+    {
+        command = isFromNode ? command : _intake.Unmark(command);
+        try
+        {
+            return Contracts.Admit(command);
+        }
+        catch (RejectedException) when (_resolver.IsSettled(options))
+        {
+            // An earlier leader accepted this write. Its retry only fetches the result, so it must not be rejected.
+            return command;
+        }
+    }
 
     /// <inheritdoc cref="WriteIntake.Resubmit"/>
     internal void Resubmit(PendingWrite write, in WriteOptions options, bool isInDoubt) =>

@@ -13,7 +13,7 @@ internal sealed class WriteResolver(WritePath path, GroupReads reads, PublishedV
     /// <summary>Returns whether a sequence number is known to be used up, without fencing the number.</summary>
     internal async ValueTask<bool> IsSettledAsync(WriteOptions write, CancellationToken cancellation)
     {
-        if (write.Session == 0 || SingleWrite.Is(write.Session))
+        if (!HasNumber(write))
         {
             return false;
         }
@@ -27,10 +27,19 @@ internal sealed class WriteResolver(WritePath path, GroupReads reads, PublishedV
             return false;
         }
 
+        return IsSettled(write);
+    }
+
+    /// <summary>Like <see cref="IsSettledAsync"/>, but considers only the entries that this node has applied.</summary>
+    internal bool IsSettled(in WriteOptions write)
+    {
         // The table of a node that is restoring a snapshot may lack a live session, so "expired" proves nothing.
         var envelope = new EntryEnvelope { Session = write.Session, Sequence = write.Sequence };
-        return path.Applier.State.Sessions.Peek(envelope) is not (SessionVerdict.Apply or SessionVerdict.Expired);
+        return HasNumber(write)
+            && path.Applier.State.Sessions.Peek(envelope) is not (SessionVerdict.Apply or SessionVerdict.Expired);
     }
+
+    private static bool HasNumber(in WriteOptions write) => write.Session != 0 && !SingleWrite.Is(write.Session);
 
     /// <summary>Determines the outcome of a write by sequence number or by log position.</summary>
     /// <remarks>

@@ -68,7 +68,7 @@ internal sealed class WriteScheduler(IWriteTurns? shared, Func<GroupId, IWriteTu
         CancellationToken cancellation
     )
     {
-        command = group.Admit(command, isFromNode: caller?.Node is not null);
+        command = group.Admit(command, options, isFromNode: caller?.Node is not null);
         IWriteTurns? turns = own?.Invoke(group.Id) ?? shared;
         bool mayEnter = group.View.Role == Role.Leader && command.Length <= group.CommandBytesMax;
 
