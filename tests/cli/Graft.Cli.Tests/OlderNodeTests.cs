@@ -147,6 +147,24 @@ public sealed class OlderNodeTests
             Assert.Empty(cluster.Machines["a"].Applied);
         });
 
+    [Theory]
+    [InlineData((int)FailureCode.Findings, "doctor")]
+    [InlineData((int)FailureCode.Incompatible, "status")]
+    public void A_node_that_was_upgraded_alone_does_not_report_its_older_peers_as_down(int code, string command) =>
+        MemoryCluster.Play(async cluster =>
+        {
+            Report(cluster, static name => name == "c" ? "0.7.0" : "0.5.0");
+            await cluster.StartThreeAsync();
+            await cluster.UntilAsync(cluster.Leader.Group(), static view => view.Membership.IncomingVoters.Length == 3);
+            cluster.Network.Cut("a", "c");
+            cluster.Network.Cut("b", "c");
+            await cluster.World.DelayAsync(TimeSpan.FromSeconds(10));
+
+            TestTerminal graft = await NewTerminal(cluster).ExpectAsync(code, command, "--json", "-c", "c:4001");
+
+            Assert.Contains(OldestRelease.Advice, graft.Out + graft.Error, StringComparison.Ordinal);
+        });
+
     [Fact]
     public void A_missing_route_of_a_supported_node_is_not_blamed_on_its_release() =>
         MemoryCluster.Play(static async cluster =>
@@ -167,7 +185,7 @@ public sealed class OlderNodeTests
                 Vitals = () => new(new NodeVitals { Version = versionOf(name) }),
             };
 
-    private static Task WriteAsync(GraftClient client) =>
+    private static Task<WriteResult> WriteAsync(GraftClient client) =>
         client.WriteAsync(Command, default, CancellationToken.None).AsTask();
 
     private static GraftClient Connect(MemoryCluster cluster, bool hidesStart, params string[] seeds) =>

@@ -164,7 +164,7 @@ internal static class HealthQuery
 
         if (localViews is { View.HearsLeader: false } && ClusterHealth.Of(localViews.View).Fails(QuorumRules.NoQuorum))
         {
-            return (localViews.Cluster, null, localViews.View);
+            return (localViews.Cluster, null, ThrowIfTooOld(run, localViews.View));
         }
 
         try
@@ -174,9 +174,15 @@ internal static class HealthQuery
         }
         catch (FailureException leaderless) when (leaderless is { Failure.Code: FailureCode.NoQuorum, Seen: not null })
         {
-            return (connection.Client.Cluster, null, leaderless.Seen);
+            return (connection.Client.Cluster, null, ThrowIfTooOld(run, leaderless.Seen));
         }
     }
+
+    // A node that was upgraded alone has no leader, but its old peers are running, and may well have a quorum.
+    private static LeaderlessView ThrowIfTooOld(Invocation run, LeaderlessView seen) =>
+        seen.Missing.FirstOrDefault(static row => row.Refusal is not null)?.Refusal is { } old
+            ? throw new FailureException(FailureMap.Of(old, CallKind.Read, run.Seeds, run.Timeout, null)!)
+            : seen;
 
     private static bool HasChanged(MembersView before, MembersView? after) =>
         after is null

@@ -46,21 +46,20 @@ internal sealed record LeaderlessQuery(ClusterId Cluster, LeaderlessView View)
     )
     {
         (string name, string address) = NodeNames.Find(member.Id, seen.Addresses);
-        return new LeaderlessView.Row(
-            member,
-            name,
-            address,
+        OlderReleaseException? refusal = null;
+        GroupInfo? answer =
             NodeAddress.TryParse(address, out NodeAddress node, out _)
-            && await DescribeAsync(run, node, cancellation) is var (_, info)
+            && await DescribeAsync(run, node, cancellation, old => refusal = old) is var (_, info)
                 ? info
-                : null
-        );
+                : null;
+        return new LeaderlessView.Row(member, name, address, answer) { Refusal = refusal };
     }
 
     private static async Task<(ClusterId Cluster, GroupInfo Info)?> DescribeAsync(
         Invocation run,
         NodeAddress node,
-        CancellationToken cancellation
+        CancellationToken cancellation,
+        Action<OlderReleaseException>? onOlder = null
     )
     {
         try
@@ -76,6 +75,11 @@ internal sealed record LeaderlessQuery(ClusterId Cluster, LeaderlessView View)
             return reply.Status == ReplyStatus.Done && GroupInfo.TryRead(reply.Body.Span) is { } info
                 ? (connection.Server.Cluster, info)
                 : null;
+        }
+        catch (OlderReleaseException old)
+        {
+            onOlder?.Invoke(old);
+            return null;
         }
         catch (Exception exception) when (exception is IOException or CallException or OperationCanceledException)
         {

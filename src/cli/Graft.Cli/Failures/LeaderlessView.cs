@@ -28,6 +28,9 @@ internal sealed record LeaderlessView(GroupInfo Seen, ImmutableArray<LeaderlessV
     /// <param name="Answer">The member's response, or null if there was none.</param>
     internal sealed record Row(Member Member, string Name, string Address, GroupInfo? Answer)
     {
+        /// <summary>Why a member that is running wasn't queried; null unless its release is too old.</summary>
+        internal OlderReleaseException? Refusal { get; init; }
+
         /// <summary>The name and address, as far as they are known.</summary>
         internal string Described => Name.Length > 0 && Address.Length > 0 ? $"{Name} ({Address})" : DisplayName;
 
