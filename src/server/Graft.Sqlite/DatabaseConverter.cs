@@ -1,5 +1,3 @@
-using Graft.Consensus;
-
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -49,7 +47,7 @@ internal sealed class DatabaseConverter(GraftGroup group, SqliteStateMachine mac
             try
             {
                 // A node that replays an old part of the log must not act on that state, or report it.
-                await group.WaitAsync(ReadConsistency.Linearizable);
+                await group.WaitAsync(ReadConsistency.Linearizable, cancellation: CancellationToken.None);
                 await AdvanceAsync();
             }
             catch (Exception exception) when (exception is GraftException or OperationCanceledException)
@@ -164,8 +162,18 @@ internal sealed class DatabaseConverter(GraftGroup group, SqliteStateMachine mac
         // A member that restarts during the comparison never reports, which is likely in a rolling upgrade. So only a
         // repeated attempt allows for a slow disk.
         TimeSpan timeout = (LastFailure is null ? TimeoutMin + machine.DigestTime : StepTimeout) + machine.DigestTime;
-        string? obstacle = await group.SwitchPreflight.CompareStatesAsync(timeout, cancellation)
-            ?? await WriteAsync(machine.WithSender(machine.SwitchCommand(onlyIfNew: false), sender), cancellation);
+        string? obstacle = await group.SwitchPreflight.CompareStatesAsync(timeout, cancellation);
+        if (obstacle is null)
+        {
+            long seconds = (long)SwitchPlan.PauseFor(machine.CopyBytesMax).TotalSeconds;
+            Gate.OnSwitching?.Invoke(
+                $"Converting the database to effects replication. Writes pause for about {seconds} s."
+            );
+            obstacle = await WriteAsync(
+                machine.WithSender(machine.SwitchCommand(onlyIfNew: false), sender),
+                cancellation
+            );
+        }
 
         // Another node may have switched the database in the meantime.
         return machine.Replication == ReplicationMode.Effects ? null : obstacle;

@@ -19,9 +19,11 @@ public sealed partial class GraftServer
 
     private void Warn(string text) => Write(Log.Guesses, text);
 
-    private void Write(Action<ILogger, string> message, string text)
+    private void Write(Action<ILogger, string> message, string text) => Write(_options, message, text);
+
+    private static void Write(ServerOptions options, Action<ILogger, string> message, string text)
     {
-        if (_options.LoggerFactory?.CreateLogger("Graft") is { } logger)
+        if (options.LoggerFactory?.CreateLogger("Graft") is { } logger)
         {
             message(logger, text);
         }
@@ -49,5 +51,8 @@ public sealed partial class GraftServer
 
         [LoggerMessage(1409, LogLevel.Warning, "{What}")]
         internal static partial void HandshakeFailed(ILogger logger, string what);
+
+        [LoggerMessage(1410, LogLevel.Information, "{What}")]
+        internal static partial void Converts(ILogger logger, string what);
     }
 }

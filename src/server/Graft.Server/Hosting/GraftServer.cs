@@ -161,6 +161,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         databases.Lifecycle.RunsApplication = parts.Application is not null;
         SqliteStateMachine machine = databases.Default;
         machine.Remote.Drain.Timeout = options.DrainTimeout;
+        machine.Conversion.OnSwitching = text => Write(options, Log.Converts, text);
         var accounts = new AccountMonitor(machine, parts.Time ?? TimeProvider.System);
         ApplicationRouter? router = parts.Application is { } application ? new(application) : null;
         var seams = new ServerDependencies

@@ -16,7 +16,8 @@ internal sealed class ConversionGate(ClusterEngineConfig config, Func<bool> isWr
     private const string Held = "the automatic conversion is turned off";
 
     private const string InProgress =
-        "the leader converts it in the background. Try again, and if this persists, run 'graft status' for the reason";
+        "an upgraded leader converts it in the background. Try again. If this persists, upgrade the leader, or run "
+        + "'graft doctor' for the reason";
 
     private static readonly TimeSpan RetryAfter = TimeSpan.FromMilliseconds(250);
 
@@ -38,6 +39,9 @@ internal sealed class ConversionGate(ClusterEngineConfig config, Func<bool> isWr
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     }
+
+    /// <summary>Receives a message for the log when this node begins the switch to effects replication.</summary>
+    internal Action<string>? OnSwitching { get; set; }
 
     /// <summary>Whether the database can never switch to effects replication on this node.</summary>
     internal bool IsWrapped => isWrapped();

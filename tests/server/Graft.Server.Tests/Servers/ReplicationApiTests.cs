@@ -174,6 +174,18 @@ public sealed class ReplicationApiTests
         Assert.Null(LogApi.Describe(entry)["void"]);
     }
 
+    [Fact]
+    public async Task The_automatic_conversion_is_logged()
+    {
+        using var log = new KeptLog();
+
+        await using SqliteServer server = await SqliteServer.StartAsync(configure: options =>
+            (options.StatementRules, options.LoggerFactory) = (RuleSets.Seventh, log)
+        );
+
+        await log.ExpectAsync(1410, "^Converting the database .* about 1 s");
+    }
+
     private static void OnStatements(ServerOptions options) =>
         (options.StatementRules, options.HoldsConversion) = (RuleSets.Seventh, true);
 
