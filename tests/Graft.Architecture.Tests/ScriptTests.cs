@@ -113,6 +113,7 @@ public sealed class ScriptTests
         var start = new ProcessStartInfo("bash", ["-c", Script])
         {
             RedirectStandardOutput = true,
+            UseShellExecute = false,
             WorkingDirectory = Repository.Root,
         };
 

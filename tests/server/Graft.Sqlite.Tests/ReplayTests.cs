@@ -220,7 +220,7 @@ public sealed class ReplayTests
             await using TestDatabase database = await TestDatabase.OpenAsync(agrees: false, root: CopyOf(name));
             UInt128 digest = await database.DigestAsync();
             string path = Path.Combine(database.Directory, "copy.db");
-            Write(path, await database.FileAsync());
+            Save(path, await database.FileAsync());
             using SqliteConnection connection = SqliteConnection.Open(
                 SqliteLibrary.Load(null),
                 path,
@@ -239,7 +239,7 @@ public sealed class ReplayTests
         }
 
         // Asynchronous I/O would leave the simulation.
-        private static void Write(string path, byte[] bytes) => File.WriteAllBytes(path, bytes);
+        private static void Save(string path, byte[] bytes) => File.WriteAllBytes(path, bytes);
 
         private string CopyOf(string name)
         {

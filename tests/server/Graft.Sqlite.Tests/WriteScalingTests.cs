@@ -1,7 +1,5 @@
 #pragma warning disable MA0040, xUnit1051 // Simulations on virtual time need no cancellation.
 
-using Graft.Consensus;
-
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests that a write reads no more pages when the database has more rows and tables.</summary>

@@ -1,5 +1,4 @@
 using Graft.Consensus;
-using Graft.Network;
 
 namespace Graft;
 

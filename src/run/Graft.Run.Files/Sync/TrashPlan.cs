@@ -138,7 +138,7 @@ internal sealed class TrashPlan
         bool isDirectory = entry.Kind == TreeEntryKind.Directory;
         TreePath last = isDirectory ? Locate(path) : LocateFile(HomeOf(path));
         (Remover remover, bool isRenamed) = isDirectory
-            ? (FindRemover(History.Find(path, isDirectory), path, last, isDirectory, ofParent), false)
+            ? (FindRemover(History.Find(path, isDirectory), last, isDirectory, ofParent), false)
             : JudgeFile(path, last, ofParent);
         bool isNeeded = isRenamed || !HasSuccessor(last, isDirectory);
         if ((isRenamed || (!isDirectory && HomeOf(path) != path)) && remover != Remover.Application)
@@ -216,9 +216,7 @@ internal sealed class TrashPlan
 
         // A file that the application has deleted stands in for its replacement only at its own path.
         Remover remover =
-            fate.IsUnlinked && isRenamed
-                ? Remover.Application
-                : FindRemover(fate, path, last, isDirectory: false, ofParent);
+            fate.IsUnlinked && isRenamed ? Remover.Application : FindRemover(fate, last, isDirectory: false, ofParent);
         bool isAmbiguous = remover == Remover.Outside && (MayExist() || (isRenamed && LooksSaved()));
         return (isAmbiguous ? Remover.Hidden : remover, isRenamed);
 
@@ -229,7 +227,7 @@ internal sealed class TrashPlan
             (fate.IsReplaced || fate.IsRenamedOnlyFromOutside) && HasSuccessor(last, isDirectory: false);
     }
 
-    private Remover FindRemover(EntryFate fate, TreePath path, TreePath last, bool isDirectory, Remover ofParent) =>
+    private Remover FindRemover(EntryFate fate, TreePath last, bool isDirectory, Remover ofParent) =>
         fate switch
         {
             { Remover: { } remover } => remover,

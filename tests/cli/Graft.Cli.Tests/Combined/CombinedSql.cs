@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Graft.Sqlite;
 using Graft.Swarm;
 using Graft.Testing;
 
