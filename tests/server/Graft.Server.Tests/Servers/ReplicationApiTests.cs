@@ -28,7 +28,13 @@ public sealed class ReplicationApiTests
             }
 
             await using SqliteServer restarted = await StartAsync();
-            await Poll.UntilAsync(() => restarted.Server.Database.Machine.SqlRulesVersion == RuleSets.Newest.Number);
+
+            // Until it has replayed the agreement, a node reports its own rules.
+            SqliteStateMachine machine = restarted.Server.Database.Machine;
+            await Poll.UntilAsync(() =>
+                machine is { HasAgreed: true, Conversion.IsPending: false }
+                && machine.SqlRulesVersion == RuleSets.Newest.Number
+            );
 
             Assert.Contains("a new node can't be started with statement", refusal.Message, StringComparison.Ordinal);
             Assert.Contains(log.Lines, static line => line.Text.Contains("is ignored", StringComparison.Ordinal));
