@@ -5,7 +5,7 @@ public sealed partial class SqliteDatabase
 {
     private static readonly TimeSpan DefaultConversionWait = TimeSpan.FromSeconds(5);
 
-    private readonly DatabaseConverter _converter = machine.StartConversion(group);
+    private readonly DatabaseConverter _converter;
 
     /// <summary>
     /// Converts an old database to <see cref="ReplicationMode.Effects"/> now, on all nodes at the same log position.

@@ -11,10 +11,7 @@ public sealed partial class SqliteDatabase
     // Allows time for opening a fork, which reads the schema.
     private static readonly TimeSpan BeginTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly NumberedWrites _numbered = new(group, machine.Time)
-    {
-        MayStillRun = () => group.Leader is not null && machine.HasWriteTimeLimit,
-    };
+    private readonly NumberedWrites _numbered;
 
     /// <summary>
     /// Executes a request exactly once. Unlike <see cref="ExecuteAsync"/>, this retries after a lost response until the

@@ -8,9 +8,7 @@ namespace Graft.Sqlite;
 /// The API of a replicated SQLite database, for an application that embeds a node. This class is thread-safe and can be
 /// used on any node.
 /// </summary>
-/// <param name="group">The Raft group that replicates the database.</param>
-/// <param name="machine">The group's state machine on this node.</param>
-public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine machine)
+public sealed partial class SqliteDatabase
 {
     // The assumed rate at which a node assembles and checks a database after the last chunk, while other disk I/O
     // continues.
@@ -32,11 +30,27 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
     // Used to derive a script's timeout. This is a tenth of the rate of an otherwise idle node.
     private const long RunStepsPerSecond = 250_000;
 
+    /// <summary>Creates the API for a group's database.</summary>
+    /// <param name="group">The Raft group that replicates the database.</param>
+    /// <param name="machine">The group's state machine on this node.</param>
+    public SqliteDatabase(GraftGroup group, SqliteStateMachine machine)
+    {
+        ArgumentNullException.ThrowIfNull(group);
+        ArgumentNullException.ThrowIfNull(machine);
+        (Group, Machine) = (group, machine.MaintainChangesIn(group));
+        _converter = machine.StartConversion(group);
+        _numbered = new NumberedWrites(group, machine.Time)
+        {
+            MayStillRun = () => group.Leader is not null && machine.HasWriteTimeLimit,
+        };
+        machine.Remote.CreateDatabase = cancellation => AgreeBeforeAsync(default, cancellation);
+    }
+
     /// <summary>Gets the Raft group that replicates the database.</summary>
-    public GraftGroup Group { get; } = group;
+    public GraftGroup Group { get; }
 
     /// <summary>Gets the group's state machine on this node.</summary>
-    public SqliteStateMachine Machine { get; } = machine.MaintainChangesIn(group);
+    public SqliteStateMachine Machine { get; }
 
     /// <summary>
     /// Gets the maximum size of a replicated request, in bytes of <see cref="SqlWire.Encode(SqlRequest)"/>. Larger
@@ -286,7 +300,7 @@ public sealed partial class SqliteDatabase(GraftGroup group, SqliteStateMachine 
             hash =>
                 Upload.EncodeRun(
                     hash,
-                    machine.HasWriteTimeLimit ? stepBudget : Math.Min(stepBudget, SqlRequest.StepBudgetMax)
+                    Machine.HasWriteTimeLimit ? stepBudget : Math.Min(stepBudget, SqlRequest.StepBudgetMax)
                 ),
             last,
             progress,

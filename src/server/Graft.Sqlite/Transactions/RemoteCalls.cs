@@ -21,6 +21,9 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 
     internal TransactionDrain Drain { get; } = new(() => !manager.HasOpen && results.Count == 0);
 
+    /// <summary>Creates the database unless it exists. An embedded node does that only at the first request.</summary>
+    internal Func<CancellationToken, ValueTask> CreateDatabase { get; set; } = static _ => default;
+
     /// <summary>This node's id.</summary>
     internal NodeId Self
     {
@@ -345,6 +348,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
         try
         {
             Drain.Begun.ThrowIfCancellationRequested();
+            await CreateDatabase(either.Token);
             return await manager.BeginAsync(options, either.Token);
         }
         catch (OperationCanceledException) when (Drain.Begun.IsCancellationRequested)

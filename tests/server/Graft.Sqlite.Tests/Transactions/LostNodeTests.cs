@@ -20,6 +20,13 @@ public sealed class LostNodeTests
             async (world, at) =>
             {
                 await world.StartThreeAsync();
+
+                // The application has opened the database, but the client's transaction is its first request.
+                Dictionary<string, SqliteDatabase> databases = world.Nodes.Keys.ToDictionary(
+                    static name => name,
+                    at,
+                    StringComparer.Ordinal
+                );
                 var seams = new ClientSeams
                 {
                     Network = world.Network.At("client"),
@@ -36,7 +43,7 @@ public sealed class LostNodeTests
                 );
                 await transaction.ExecuteAsync(TestDatabase.Request("CREATE TABLE t(a)"));
                 string[] names = [.. world.Nodes.Keys];
-                string node = names.Single(name => at(name).Machine.OpenTransactions.Open == 1);
+                string node = names.Single(name => databases[name].Machine.OpenTransactions.Open == 1);
                 foreach (string lost in areAllLost ? names : [node])
                 {
                     if (isStopped)
