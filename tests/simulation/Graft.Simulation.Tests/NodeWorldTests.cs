@@ -157,6 +157,15 @@ public sealed class NodeWorldTests
         Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
     }
 
+    // In this seed, a witness with an on-disk state loses its log, and gets reads before any leader contacts it.
+    [Fact]
+    [Trait("Tier", "All")]
+    public void A_witness_that_has_lost_its_log_serves_no_reads()
+    {
+        NodeSeedReport report = NodeWorld.Run(136, new NodeRunSettings { Seconds = 30 });
+        Assert.True(report.Failure is null, $"{report.Options}\n{report.Failure}\n{report.Where}");
+    }
+
     // In this seed the first group has three voters, and another one has two.
     [Fact]
     [Trait("Tier", "All")]

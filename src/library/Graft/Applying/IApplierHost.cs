@@ -8,6 +8,9 @@ namespace Graft;
 /// </summary>
 internal interface IApplierHost
 {
+    /// <summary>Whether the log isn't known to contain payloads. Once false, this stays false.</summary>
+    bool MayBeWitness => false;
+
     void Applied(ApplyWork work);
 
     /// <summary>

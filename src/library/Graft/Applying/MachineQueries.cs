@@ -11,6 +11,9 @@ internal sealed class MachineQueries(
     ApplyProgress progress
 )
 {
+    private const string LostLog =
+        "This node has lost its log, and serves no reads until a leader contacts it. Send the read to another node.";
+
     private readonly List<Task> _concurrent = [];
 
     /// <summary>The queries from <see cref="StartConcurrent"/> that may still use the state machine.</summary>
@@ -111,6 +114,14 @@ internal sealed class MachineQueries(
             if (progress.ReadRefusal is { } cause)
             {
                 read.TryFail(new ReadFailedException(RejectReason.ApplyHalted, cause.Message));
+                return;
+            }
+
+            // An on-disk state can outlive the log, which alone records whether this node is a witness. A witness's
+            // state has a position but no data.
+            if (applied > new LogIndex(1) && host.MayBeWitness && !Planted.WitnessAnswersReads)
+            {
+                read.TryFail(new ReadFailedException(RejectReason.NoLeader, LostLog));
                 return;
             }
 

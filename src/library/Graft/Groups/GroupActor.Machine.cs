@@ -44,6 +44,9 @@ internal sealed partial class GroupActor : IApplierHost
         }
     }
 
+    // The core decides the kind only once, before it accepts an entry, so this needs no turn.
+    bool IApplierHost.MayBeWitness => _core.LogKind != LogKind.Full;
+
     void IApplierHost.Opened(StatePosition position) =>
         _inbox.Post(now =>
         {
