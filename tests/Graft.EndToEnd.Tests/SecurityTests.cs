@@ -156,7 +156,9 @@ public sealed class SecurityTests : IAsyncDisposable
         string next = new('n', 40);
         string[] files = [.. Enumerable.Range(0, 3).Select(i => Path.Join(_root, $"secret{i}"))];
         string old = Path.Join(_root, "old");
+        string rotated = Path.Join(_root, "rotated");
         await File.WriteAllTextAsync(old, Secret, Bound);
+        await File.WriteAllTextAsync(rotated, next, Bound);
         foreach (string file in files)
         {
             await File.WriteAllTextAsync(file, Secret, Bound);
@@ -178,16 +180,13 @@ public sealed class SecurityTests : IAsyncDisposable
                 await File.WriteAllTextAsync(file, content, Bound);
                 await WriteAsync(all, "--secret-file", file);
             }
+
+            // A node caches its file for a second.
+            await UntilAllRespondAsync(rotated, code: 0);
         }
 
         // All earlier connections have been reopened: no node accepts the old secret, and there is still a quorum.
-        foreach (string address in _addresses)
-        {
-            await Poll.UntilAsync(
-                () => GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", address, "--secret-file", old], Bound),
-                static query => query.Code == 4
-            );
-        }
+        await UntilAllRespondAsync(old, code: 4);
 
         await _nodes[2].StopAsync(Bound);
         await StartAsync(2, _addresses[2], ["--secret-file", files[2]]);
@@ -211,6 +210,17 @@ public sealed class SecurityTests : IAsyncDisposable
 
         _bound.Dispose();
         Directory.Delete(_root, recursive: true);
+    }
+
+    private async Task UntilAllRespondAsync(string secret, int code)
+    {
+        foreach (string address in _addresses)
+        {
+            await Poll.UntilAsync(
+                () => GraftCommand.RunAsync("", ["query", "SELECT 1", "-c", address, "--secret-file", secret], Bound),
+                query => query.Code == code
+            );
+        }
     }
 
     private async Task WriteAsync(string peers, params string[] login) =>
