@@ -22,6 +22,11 @@ internal sealed class WriteLockOracle(
         {
             _commits[name] = holder;
         }
+        else
+        {
+            // The first attempt released the lock. If its session had expired, only this retry is executed.
+            _commits.Remove(name);
+        }
     }
 
     /// <summary>Checks rule W3, unless the leader has changed or a reset has changed the earlier writes.</summary>
