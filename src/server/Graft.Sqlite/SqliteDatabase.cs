@@ -540,6 +540,7 @@ public sealed partial class SqliteDatabase
             return;
         }
 
+        CallerContext.Leave();
         try
         {
             await Group.WaitAsync(ReadConsistency.Linearizable, timeout, cancellation);
