@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text;
+using Graft.Network;
 using Graft.Storage;
 
 namespace Graft.Cli;
@@ -25,13 +25,13 @@ internal static class GraftProgram
         {
             return await ReportAsync(MisplacedFile.Explain(failed.Failure, parsed));
         }
-        catch (DecoderFallbackException)
+        catch (DecodingException invalid)
         {
             return await ReportAsync(
-                new Failure(FailureCode.Usage, "standard input is not valid UTF-8")
+                new Failure(FailureCode.Usage, "failed to read standard input")
                 {
-                    Facts = ["for other encodings, pass a file instead: graft command -f FILE or graft import FILE"],
-                    Hints = ["iconv -f windows-1252 -t utf-8 FILE | ..."],
+                    Facts = [invalid.Message],
+                    Hints = ["iconv -f NAME -t utf-8 FILE | ..."],
                 }
             );
         }

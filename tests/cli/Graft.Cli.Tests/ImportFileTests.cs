@@ -151,7 +151,7 @@ public sealed class ImportFileTests : IDisposable
             "the file is empty",
             Assert.Throws<FailureException>(() => Read("\n", format: ImportFormat.JsonLines)).Failure.Facts
         );
-        File.WriteAllText(_path, " \n\0\0");
+        File.WriteAllText(_path, " \n");
         using var source = TextSource.Open(_path);
         Assert.Equal("the file is empty", Assert.Throws<FormatException>(() => SqlPlan.Read(source)).Message);
     }
@@ -222,9 +222,8 @@ public sealed class ImportFileTests : IDisposable
     [InlineData(65001, "Łódź")]
     [InlineData(1200, "Łódź")]
     [InlineData(1201, "Łódź")]
-    [InlineData(1252, "Köln")]
-    [InlineData(1252, "it’s 5 €")]
-    public void The_encoding_of_a_file_is_detected(int codePage, string value)
+    [InlineData(12001, "Łódź")]
+    public void A_byte_order_mark_selects_the_encoding(int codePage, string value)
     {
         Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
         RowFile file = Read($"id,name\r\n1,{value}\r\n", encoding: Encoding.GetEncoding(codePage));
@@ -236,7 +235,8 @@ public sealed class ImportFileTests : IDisposable
     [InlineData(1250, "Łódź")]
     [InlineData(1251, "Москва")]
     [InlineData(932, "東京")]
-    [InlineData(1252, "Muñoz")]
+    [InlineData(1252, "Köln")]
+    [InlineData(1257, "Klaipėda")]
     [InlineData(850, "Müller")]
     [InlineData(10000, "Zürich")]
     public void Letters_that_depend_on_the_code_page_are_refused_until_it_is_named(int codePage, string value)
@@ -272,11 +272,7 @@ public sealed class ImportFileTests : IDisposable
         File.WriteAllBytes(_path, [.. "id,name\n1,Zoë\n2,No"u8, 0xEB, (byte)'\n']);
         FailureException refused = Assert.Throws<FailureException>(() => TextSource.Open(_path));
 
-        Assert.Contains(
-            "line 3 is not valid UTF-8, although other lines are",
-            refused.Failure.Facts[0],
-            StringComparison.Ordinal
-        );
+        Assert.Contains("line 3 is not valid UTF-8; ", refused.Failure.Facts[0], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -473,22 +469,29 @@ public sealed class ImportFileTests : IDisposable
     }
 
     [Fact]
-    public void Trailing_zero_bytes_in_SQL_are_ignored_and_embedded_ones_rejected()
+    public void UTF_16_lines_appended_to_UTF_8_are_refused()
     {
-        File.WriteAllText(_path, $"BEGIN;\nINSERT INTO t VALUES('a;\nb');\nSELECT 1{new string('\0', 512)}");
-        using (TextSource source = TextSource.Open(_path))
-        {
-            Assert.Equal(
-                [(2L, "INSERT INTO t VALUES('a;\nb');"), (4L, "SELECT 1")],
-                SqlFile.ReadAll(source, new()).Skip(1).Select(static step => (step.Line, step.Statement.Sql))
-            );
-        }
+        File.WriteAllBytes(_path, [.. "id,name\r\n1,a\r\n"u8, .. Encoding.Unicode.GetBytes("2,bolt\r\n3,nut\r\n")]);
 
-        File.WriteAllText(_path, "SELECT 1;\nSELECT '\0';");
-        using TextSource broken = TextSource.Open(_path);
         Assert.StartsWith(
-            "line 2:",
-            Assert.Throws<FormatException>(() => SqlPlan.Read(broken)).Message,
+            "line 3 contains a NUL character",
+            Assert.Throws<FailureException>(() => TextSource.Open(_path)).Failure.Facts[0],
+            StringComparison.Ordinal
+        );
+    }
+
+    [Theory]
+    [InlineData("SELECT 1;\nSELECT '\0';", "line 2 contains a NUL")]
+    [InlineData("SELECT 1;\n\0\0", "line 2 contains a NUL")]
+    [InlineData("-- tables\rCREATE TABLE t(a);\r", "the comment '-- tables' ends with a carriage return")]
+    public void A_script_of_which_SQLite_would_ignore_a_part_is_refused(string sql, string why)
+    {
+        File.WriteAllText(_path, sql);
+        using TextSource source = TextSource.Open(_path, "utf-8");
+
+        Assert.StartsWith(
+            why,
+            Assert.Throws<FailureException>(() => SqlPlan.Read(source)).Failure.Facts[0],
             StringComparison.Ordinal
         );
     }

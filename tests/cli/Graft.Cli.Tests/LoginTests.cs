@@ -124,9 +124,33 @@ public sealed class LoginTests : IDisposable
             file.Users.Select(static user => $"{user.Name}: {user.Rights}")
         );
         Assert.StartsWith("*", Assert.Single(file.Omitted), StringComparison.Ordinal);
-        Assert.Throws<FailureException>(() => AuthFile.Read("{}"));
-        Assert.Throws<FailureException>(() => AuthFile.Read("""[{"name":"bob"}]"""));
     }
+
+    [Theory]
+    [InlineData("join")]
+    [InlineData("join-read-only")]
+    [InlineData("remove")]
+    [InlineData("leader-ops")]
+    [InlineData("snapshot")]
+    public void An_rqlite_permission_to_manage_the_cluster_makes_no_administrator(string permission)
+    {
+        AuthFile file = AuthFile.Read(
+            $$"""[{"Username":"op","password":"secret1","perms":["{{permission}}","query"]}]"""
+        );
+
+        Assert.Equal("read", Assert.Single(file.Users).Rights.ToString());
+        Assert.Contains($"no permission like {permission};", Assert.Single(file.Omitted), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("{}", "the file must contain a list of users")]
+    [InlineData("[\nsecret", "line 2 is not valid JSON")]
+    [InlineData("[1]", "entry 1 must be an object")]
+    [InlineData("""[{"name":"bob"}]""", "entry 1 has no \"username\"")]
+    [InlineData("""[{"username":"bob","password":1}]""", "the \"password\" of entry 1 must be a string")]
+    [InlineData("""[{"username":"b","password":"p","perms":"all"}]""", "the \"perms\" of entry 1 must be a list")]
+    public void An_invalid_auth_file_is_refused_with_its_cause(string text, string cause) =>
+        Assert.Equal(cause, Assert.Throws<FailureException>(() => AuthFile.Read(text)).Failure.Facts[0]);
 
     [Fact]
     public void A_file_s_first_line_that_is_no_comment_is_the_secret()
@@ -149,6 +173,39 @@ public sealed class LoginTests : IDisposable
         Assert.Equal("Müller€", SecretText.ReadFile(_file));
     }
 
+    [Theory]
+    [InlineData("#7Tq-example\n", "#7Tq-example", null)]
+    [InlineData("\nx7Tq example\r\nlogin: noted\r\n", "x7Tq example", null)]
+    [InlineData("# ada\nx7Tq-example\n", "x7Tq-example", "could be a comment or the password")]
+    [InlineData("x7Tq-example \r\n", "x7Tq-example", "starts or ends with whitespace")]
+    public void An_ambiguous_password_file_still_logs_in_but_sets_no_password(
+        string text,
+        string password,
+        string? problem
+    )
+    {
+        File.WriteAllText(_file, text);
+        var graft = new TestTerminal();
+
+        Assert.Equal(password, SecretText.ReadPassword(graft.Terminal, _file, isNew: false));
+
+        if (problem is null)
+        {
+            Assert.Equal(password, SecretText.ReadPassword(graft.Terminal, _file, isNew: true));
+            Assert.Empty(graft.Error);
+            return;
+        }
+
+        Assert.Contains(problem, graft.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            problem,
+            Assert
+                .Throws<FailureException>(() => SecretText.ReadPassword(graft.Terminal, _file, isNew: true))
+                .Failure.Message,
+            StringComparison.Ordinal
+        );
+    }
+
     /// <summary>Otherwise Müller and Möller would decode to the same password.</summary>
     [Theory]
     [InlineData(new byte[] { (byte)'M', 0xFC, (byte)'l', (byte)'l', (byte)'e', (byte)'r' }, "UTF-8")]
@@ -168,7 +225,7 @@ public sealed class LoginTests : IDisposable
         );
 
         Assert.Contains(_file, graft.Error, StringComparison.Ordinal);
-        Assert.Contains($"is not valid {expected}. Save it as UTF-8", graft.Error, StringComparison.Ordinal);
+        Assert.Contains($"is not valid {expected}; save the file as UTF-8", graft.Talk, StringComparison.Ordinal);
     }
 
     [Theory]

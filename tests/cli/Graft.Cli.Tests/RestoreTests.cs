@@ -19,7 +19,7 @@ public sealed class RestoreTests
     [Theory]
     [InlineData("")]
     [InlineData("-- nothing was dumped\n")]
-    [InlineData("\0\0\0")]
+    [InlineData(" \n")]
     public async Task An_empty_dump_cannot_replace_the_database(string text)
     {
         string file = Path.GetTempFileName();

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Graft.Network;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
@@ -45,9 +46,10 @@ internal sealed class ConfigFile
     {
         try
         {
-            return File.ReadAllText(path);
+            return StrictTextReader.ReadFile(path);
         }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+        catch (Exception unreadable)
+            when (unreadable is IOException or UnauthorizedAccessException or DecodingException)
         {
             throw new FailureException(
                 new Failure(FailureCode.Usage, $"can't read the configuration file '{name}'")

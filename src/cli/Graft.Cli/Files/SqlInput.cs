@@ -60,6 +60,7 @@ internal sealed class SqlInput
         else if (sql == "-")
         {
             sql = await run.Terminal.In.ReadToEndAsync(cancellation);
+            ThrowIfPartIsIgnored(sql);
         }
         else if (ParseFailure.LooksLikeFlag(sql!))
         {
@@ -68,8 +69,21 @@ internal sealed class SqlInput
                 $"graft help {run.Typed.CommandResult.Command.Name}"
             );
         }
+        else
+        {
+            ThrowIfPartIsIgnored(sql!);
+        }
 
         return new SqlStatement(sql!, [.. (run.Typed.GetValue(_parameters) ?? []).Select(ReadParameter)]);
+    }
+
+    /// <summary>Applies <see cref="ScriptCheck"/> to SQL that doesn't come from a <see cref="TextSource"/>.</summary>
+    internal static void ThrowIfPartIsIgnored(string sql)
+    {
+        if (ScriptCheck.FindProblem(sql) is { } problem)
+        {
+            throw Failure.Usage(problem);
+        }
     }
 
     /// <summary>Parses a parameter of the form <c>name=value</c>.</summary>
@@ -114,8 +128,8 @@ internal sealed class SqlInput
         return SqlValue.FromText(text);
     }
 
-    /// <summary>Reads a text file, detecting the encoding: UTF-8, UTF-16 or Windows-1252.</summary>
-    /// <exception cref="FailureException">The file doesn't exist, or the encoding can't be determined.</exception>
+    /// <summary>Reads a SQL file.</summary>
+    /// <exception cref="FailureException">The file doesn't exist, or can't be decoded.</exception>
     internal static async Task<string> ReadFileAsync(Invocation run, string path, CancellationToken cancellation)
     {
         using TextSource source = TextSource.Open(path, decrypt: BackupInput.ForText(run, path, cancellation));

@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -12,13 +13,11 @@ internal sealed class TextSource : IDisposable
     /// <summary>The conventional file name for standard input.</summary>
     internal const string Input = "-";
 
-    private const int BlockBytes = 1 << 16;
-
     private readonly ScratchDirectory? _scratch;
     private readonly FileStream _file;
     private readonly long _length;
-    private readonly TextEncoding _encoding;
-    private long? _sqlLength;
+    private readonly Encoding _encoding;
+    private bool _isSqlChecked;
 
     private TextSource(string path, FileStream file, ScratchDirectory? scratch, string? encoding, bool takesEncoding)
     {
@@ -31,23 +30,29 @@ internal sealed class TextSource : IDisposable
 
         try
         {
-            _encoding = encoding is null
-                ? TextEncoding.Find(
-                    Content(),
-                    takesEncoding ? "specify the encoding with --encoding" : "save the file as UTF-8"
-                )
-                : Named(encoding);
+            Encoding? named = encoding is null ? null : Named(encoding);
+            string advice = takesEncoding
+                ? "specify the encoding with --encoding, such as windows-1252, utf-16, or utf-8 to keep NULs"
+                : "save the file as UTF-8";
+
+            // A CSV export keeps the NULs of its values, and naming UTF-8 rules out that the file is UTF-16.
+            using var reader = new StrictTextReader(Content(), advice, named) { AllowsNul = named is UTF8Encoding };
+            reader.CopyTo(TextWriter.Null);
+            (_encoding, EncodingName) = (reader.Encoding, reader.EncodingName);
         }
-        catch (FormatException exception)
+        catch (Exception failed)
         {
             Dispose();
+            if (failed is not DecodingException)
+            {
+                throw;
+            }
+
             string name = ShellWord.Of(path);
             throw Unreadable(
                 path,
-                exception.Message,
-                takesEncoding
-                    ? $"graft import {name} --encoding windows-1252 --dry-run"
-                    : $"iconv -f windows-1252 -t utf-8 {name}"
+                failed.Message,
+                takesEncoding ? $"graft import {name} --encoding NAME --dry-run" : $"iconv -f NAME -t utf-8 {name}"
             );
         }
     }
@@ -58,10 +63,13 @@ internal sealed class TextSource : IDisposable
     internal bool IsDecrypted { get; private init; }
 
     /// <summary>The name of the text encoding.</summary>
-    internal string EncodingName => _encoding.Name;
+    internal string EncodingName { get; }
+
+    /// <summary>Whether the encoding is UTF-8, which reports don't mention for a script.</summary>
+    internal bool IsUtf8 => _encoding is UTF8Encoding;
 
     /// <param name="path">A file, a pipe, or <see cref="Input"/>.</param>
-    /// <param name="encoding">The encoding specified by the user, or null for automatic detection.</param>
+    /// <param name="encoding">The encoding specified by the user, or null if none was.</param>
     /// <param name="input">Opens the stream for <see cref="Input"/>. If null, that name has no special meaning.</param>
     /// <param name="takesEncoding">Whether the command has an <c>--encoding</c> flag that hints can refer to.</param>
     /// <param name="decrypt">Decrypts an encrypted dump from one stream to another. If null, it is refused.</param>
@@ -109,39 +117,51 @@ internal sealed class TextSource : IDisposable
         }
     }
 
-    /// <summary>Whether the input contains anything other than whitespace and NUL bytes.</summary>
-    internal bool HasSql => (_sqlLength ??= SqlLength()) > 0;
+    /// <summary>Whether the input contains anything other than whitespace.</summary>
+    internal bool HasSql
+    {
+        get
+        {
+            using StreamReader text = OpenText();
+            while (text.Peek() is ' ' or '\t' or '\r' or '\n')
+            {
+                text.Read();
+            }
+
+            return text.Peek() >= 0;
+        }
+    }
 
     /// <summary>Opens the whole text from the start. Only one reader can be used at a time.</summary>
     internal StreamReader OpenText() =>
-        new(
-            Content(),
-            _encoding.Encoding,
-            detectEncodingFromByteOrderMarks: true,
-            bufferSize: 1 << 16,
-            leaveOpen: true
-        );
+        new(Content(), _encoding, detectEncodingFromByteOrderMarks: false, 1 << 16, leaveOpen: true);
 
-    /// <summary>
-    /// Like <c>OpenText</c>, but omits trailing NUL bytes and whitespace. A full disk can leave these at the end of a
-    /// file, and SQLite stops reading at a NUL.
-    /// </summary>
-    internal StreamReader OpenSql() =>
-        new(
-            Content(_sqlLength ??= SqlLength()),
-            _encoding.Encoding,
-            detectEncodingFromByteOrderMarks: true,
-            bufferSize: 1 << 16,
-            leaveOpen: true
-        );
+    /// <summary>Like <see cref="OpenText"/>, for a script that passes <see cref="ScriptCheck"/>.</summary>
+    /// <exception cref="FailureException">SQLite would ignore a part of the script.</exception>
+    internal StreamReader OpenSql()
+    {
+        if (!_isSqlChecked)
+        {
+            try
+            {
+                using StreamReader text = OpenText();
+                ScriptCheck.ThrowIfPartIsIgnored(text);
+                _isSqlChecked = true;
+            }
+            catch (FormatException ignored)
+            {
+                throw Unreadable(ignored);
+            }
+        }
+
+        return OpenText();
+    }
 
     /// <summary>Converts a read error to a command failure.</summary>
     internal FailureException Unreadable(Exception exception) =>
         Unreadable(
             Path,
-            exception is DecoderFallbackException
-                ? $"the file is not valid {_encoding.Name}: {exception.Message}"
-                : exception.Message
+            exception is DecoderFallbackException ? "the file changed while it was read" : exception.Message
         );
 
     public void Dispose()
@@ -150,13 +170,13 @@ internal sealed class TextSource : IDisposable
         _scratch?.Dispose();
     }
 
-    private static TextEncoding Named(string encoding)
+    private static Encoding Named(string encoding)
     {
         try
         {
-            return TextEncoding.Named(encoding);
+            return StrictTextReader.Named(encoding);
         }
-        catch (FormatException unknown)
+        catch (DecodingException unknown)
         {
             throw Failure.Usage($"--encoding: {unknown.Message}");
         }
@@ -246,38 +266,9 @@ internal sealed class TextSource : IDisposable
             }
         );
 
-    private BoundedStream Content(long? length = null)
+    private BoundedStream Content()
     {
         _file.Position = 0;
-        return new BoundedStream(_file, length ?? _length);
-    }
-
-    // Scans backward to the last significant character. In UTF-16, each character has two bytes.
-    private long SqlLength()
-    {
-        byte[][] blanks = [.. "\0 \t\r\n".Select(letter => _encoding.Encoding.GetBytes([letter]))];
-        int width = blanks[0].Length;
-        byte[] block = new byte[BlockBytes];
-        long end = _length - (_length % width);
-        while (end > 0)
-        {
-            int count = (int)Math.Min(block.Length, end);
-            _file.Position = end - count;
-            _file.ReadExactly(block, 0, count);
-            int at = count;
-            while (at > 0 && Array.Exists(blanks, blank => block.AsSpan(at - width, width).SequenceEqual(blank)))
-            {
-                at -= width;
-            }
-
-            end -= count - at;
-            if (at > 0)
-            {
-                // Keep a truncated final character, so that the decoder reports an error.
-                return end + (end == _length - (_length % width) ? _length % width : 0);
-            }
-        }
-
-        return 0;
+        return new BoundedStream(_file, _length);
     }
 }

@@ -9,7 +9,6 @@ internal static class SqlFile
     private const int ReadCharacters = 64 << 10;
 
     /// <summary>Returns all statements, as rewritten by <see cref="DumpCounters"/>.</summary>
-    /// <exception cref="FormatException">The SQL contains a NUL byte, at which SQLite would stop reading.</exception>
     internal static IEnumerable<ImportStep> ReadAll(TextSource source, DumpCounters counters)
     {
         using StreamReader text = source.OpenSql();
@@ -46,14 +45,6 @@ internal static class SqlFile
     {
         long begins = line + statement.AsSpan(0, SqlScript.StartOf(statement)).Count('\n');
         line += statement.AsSpan().Count('\n');
-        if (statement.Contains('\0', StringComparison.Ordinal))
-        {
-            throw new FormatException(
-                $"line {Words.Number(begins)}: the statement contains a NUL byte, and SQLite would ignore "
-                    + "everything after it"
-            );
-        }
-
         if (counters.Rewrite(Encoding.UTF8.GetBytes(statement)) is { } rewritten)
         {
             statement = Encoding.UTF8.GetString(rewritten);

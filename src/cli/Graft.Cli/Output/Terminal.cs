@@ -1,4 +1,5 @@
 using System.Text;
+using Graft.Network;
 using Graft.Sqlite;
 using Microsoft.Win32.SafeHandles;
 
@@ -14,14 +15,14 @@ internal sealed record Terminal
     /// The console's reader is opened lazily, because that initializes the terminal, which would slow down commands
     /// that read no input.
     /// </remarks>
-    /// <exception cref="DecoderFallbackException">
-    /// Piped input is not valid UTF-8. The console's own reader would silently substitute replacement characters.
+    /// <exception cref="DecodingException">
+    /// Piped input can't be decoded. The console's own reader would silently substitute replacement characters.
     /// </exception>
     internal TextReader In
     {
         get =>
             field ??=
-                !IsInputTerminal ? new StreamReader(OpenInput(), TextEncoding.Utf8.Encoding)
+                !IsInputTerminal ? new StrictTextReader(OpenInput(), "convert the input to UTF-8")
                 : OperatingSystem.IsWindows() ? WindowsConsole.OpenInput()
                 : Console.In;
         init;

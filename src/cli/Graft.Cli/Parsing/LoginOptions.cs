@@ -178,7 +178,7 @@ internal sealed class LoginOptions
 
     private string Password(ParseResult typed, Terminal terminal, string user) =>
         Value(typed, terminal, _passwordFile, "GRAFT_PASSWORD_FILE") is { } path
-            ? SecretText.ReadFile(path)
+            ? SecretText.ReadPassword(terminal, path, isNew: false)
             : SecretText.ReadVariable(terminal, "GRAFT_PASSWORD")
                 ?? SecretText.Prompt(terminal, $"Password for {user}: ")
                 ?? throw Failure.Usage($"--user {user} requires a password; use --password-file or set GRAFT_PASSWORD");

@@ -6,33 +6,47 @@ namespace Graft.Cli;
 /// <summary>Reads passwords and other secrets from sources that other users can't observe.</summary>
 internal static class SecretText
 {
-    /// <summary>Returns the first line of a file that is not empty, a comment or <c>*</c>.</summary>
+    /// <summary>Returns the first line of a secret or token file that is not empty, a comment or <c>*</c>.</summary>
     /// <exception cref="FailureException">The file can't be read, or has no such line.</exception>
-    internal static string ReadFile(string path)
+    internal static string ReadFile(string path) => FindSecret(ReadLines(path))?.Trim() ?? throw Empty(path);
+
+    /// <summary>Returns the password on the first line of a file that is not empty.</summary>
+    /// <remarks>
+    /// Release 0.6.0 read a password file like a secret file. If that gives another password than the first line, the
+    /// existing account probably has it, so a login keeps using it. A new password must not be ambiguous.
+    /// </remarks>
+    /// <exception cref="FailureException">The file can't be read, is empty, or is ambiguous.</exception>
+    internal static string ReadPassword(Terminal terminal, string path, bool isNew)
     {
-        try
+        string[] lines = ReadLines(path);
+        string first = lines.FirstOrDefault() ?? throw Empty(path);
+        string line = FindSecret(lines) ?? first;
+        string password = line.Trim();
+        if (password == first)
         {
-            return ReadLines(path)
-                .FirstOrDefault(static line => line.Length > 0 && line != "*" && !line.StartsWith('#'))
-                ?? throw Failure.Usage($"the file '{path}' is empty");
+            return password;
         }
-        catch (IOException) when (!Path.Exists(path) && MisplacedSecret.MayBePassword(path))
+
+        string problem =
+            line != first
+                ? $"the first line of '{path}' could be a comment or the password"
+                : $"the password in '{path}' starts or ends with whitespace";
+        if (isNew)
         {
-            throw Failure.Usage(
-                "can't find the file with the password, token or secret. Its name isn't shown, because you may have "
-                    + "passed the secret instead of a path"
-            );
+            throw Failure.Usage($"{problem}; leave only the password in the file, or set GRAFT_NEW_PASSWORD instead");
         }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or FormatException)
-        {
-            throw new FailureException(
-                new Failure(FailureCode.Usage, $"can't read the file '{path}'") { Facts = [exception.Message] }
-            );
-        }
+
+        terminal.Error.WriteLine(
+            PlainText.Of(
+                $"warning: {problem}, and graft ignores that {(line != first ? "line" : "whitespace")}; leave only "
+                    + "the password in the file, or set GRAFT_PASSWORD instead"
+            )
+        );
+        return password;
     }
 
     /// <summary>Whether a cluster secret file contains the <c>*</c> line, which admits any caller.</summary>
-    internal static bool HasWildcard(string path) => ReadLines(path).Contains("*");
+    internal static bool HasWildcard(string path) => Array.Exists(ReadLines(path), static line => line.Trim() == "*");
 
     /// <summary>Reads a password from an environment variable.</summary>
     /// <returns>Null if no password is set.</returns>
@@ -80,6 +94,30 @@ internal static class SecretText
                     + "--new-password-file for a new password"
             );
 
-    private static string[] ReadLines(string path) =>
-        SecretBytes.Read(File.ReadAllBytes(path)).Split(['\n', '\r'], StringSplitOptions.TrimEntries);
+    private static string? FindSecret(string[] lines) =>
+        Array.Find(lines, static line => line.Trim() is not ("*" or ['#', ..]));
+
+    private static FailureException Empty(string path) => Failure.Usage($"the file '{path}' is empty");
+
+    // Omits blank lines.
+    private static string[] ReadLines(string path)
+    {
+        try
+        {
+            return [.. StrictTextReader.ReadFile(path).Split('\n', '\r').Where(static line => line.Trim().Length > 0)];
+        }
+        catch (IOException) when (!Path.Exists(path) && MisplacedSecret.MayBePassword(path))
+        {
+            throw Failure.Usage(
+                "can't find the file with the password, token or secret. Its name isn't shown, because you may have "
+                    + "passed the secret instead of a path"
+            );
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or FormatException)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Usage, $"can't read the file '{path}'") { Facts = [exception.Message] }
+            );
+        }
+    }
 }

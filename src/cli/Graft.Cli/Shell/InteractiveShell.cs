@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using Graft.Network;
 
 namespace Graft.Cli;
 
@@ -209,7 +210,15 @@ internal sealed class InteractiveShell(Invocation run, ShellSession session)
             return text;
         }
 
-        return File.ReadAllText(path).TrimEnd();
+        try
+        {
+            return StrictTextReader.ReadFile(path).TrimEnd();
+        }
+        catch (DecodingException invalid)
+        {
+            run.Warn($"the edit is discarded, because {invalid.Message}");
+            return text;
+        }
     }
 
     private void Complete()

@@ -64,6 +64,7 @@ internal sealed partial class ShellSession(
         if (!IsPending && line.StartsWith('#'))
         {
             // A comment, as in sqlite3.
+            SqlInput.ThrowIfPartIsIgnored($"--{line[1..]}");
             return;
         }
 
@@ -77,6 +78,12 @@ internal sealed partial class ShellSession(
             }
 
             return;
+        }
+
+        if (line.AsSpan().TrimEnd().Contains('\r') && ScriptCheck.FindProblem(_pending + line) is { } problem)
+        {
+            Abandon();
+            throw Failure.Usage(problem);
         }
 
         _pending += line + "\n";

@@ -341,7 +341,7 @@ internal static class ConfigVerb
             );
         }
 
-        string changed = change(File.Exists(path) ? await File.ReadAllTextAsync(path, CancellationToken.None) : "");
+        string changed = change(File.Exists(path) ? ConfigFile.ReadText(path, path) : "");
 
         // Verify that the edited file still parses.
         ConfigFile.Parse(changed, path);

@@ -30,7 +30,7 @@ internal static class ImportVerb
     );
     private static readonly Option<string?> Encoding = new("--encoding")
     {
-        Description = "The file encoding, such as windows-1252 (default: detected automatically)",
+        Description = "The file encoding, such as windows-1252 (default: UTF-8). A byte order mark takes precedence",
         HelpName = "name",
     };
     private static readonly Option<string?> Separator = new("--separator")
@@ -122,7 +122,7 @@ internal static class ImportVerb
             Examples = ["graft import users.csv --dry-run", "graft import events.jsonl log", "graft import dump.sql"],
             Remarks =
             [
-                "The command detects and prints the file's encoding, field separator, column",
+                "The command detects and prints the file's field separator, column",
                 "names and column types. Use flags to override the detected settings. Values such",
                 "as 99.90, 1.5e3, 1,234.50 and 1.234,50 are stored as numbers. In a numeric",
                 "column, markers such as N/A are stored as NULL. Codes such as 007 and version",
@@ -258,7 +258,7 @@ internal static class ImportVerb
         long total = plan.Total;
         plan.Notes.ForEach(run.Warn);
         await ScriptNeeds.WarnAsync(run, connection, plan.Definitions, cancellation);
-        string readAs = source.EncodingName == TextEncoding.Utf8.Name ? "" : $"read as {source.EncodingName}\n";
+        string readAs = source.IsUtf8 ? "" : $"read as {source.EncodingName}\n";
         if (run.Typed.GetValue(DryRun))
         {
             await ReportAsync(

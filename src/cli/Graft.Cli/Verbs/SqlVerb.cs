@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text;
 
 namespace Graft.Cli;
 
@@ -72,12 +73,26 @@ internal static class SqlVerb
 
     private static async Task<int> RunScriptAsync(Invocation run, ShellSession session, CancellationToken cancellation)
     {
-        while (!session.IsOver && await run.Terminal.In.ReadLineAsync(cancellation) is { } line)
+        while (!session.IsOver && ReadLine(run.Terminal.In, cancellation) is { } line)
         {
             await session.TryAsync(() => session.ProcessLineAsync(line, null, cancellation));
         }
 
         await session.TryAsync(() => session.EndAsync(cancellation));
         return session.ExitCode;
+    }
+
+    // TextReader.ReadLine also ends a line at a carriage return, which may be part of a string.
+    private static string? ReadLine(TextReader input, CancellationToken cancellation)
+    {
+        var line = new StringBuilder();
+        int next;
+        while ((next = input.Read()) is >= 0 and not '\n')
+        {
+            line.Append((char)next);
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        return next < 0 && line.Length == 0 ? null : line.ToString();
     }
 }

@@ -95,12 +95,18 @@ internal static class UserVerb
             Arguments = { file },
             Options = { dryRun },
             Examples = ["graft user import auth.json --dry-run"],
-            Remarks = ["Existing users are not changed."],
+            Remarks =
+            [
+                "Only a user with rqlite's permission 'all' becomes an administrator.",
+                "Existing users are not changed.",
+            ],
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             bool isDryRun = run.Typed.GetValue(dryRun);
-            AuthFile users = AuthFile.Read(await SqlInput.ReadFileAsync(run, run.Typed.GetValue(file)!, cancellation));
+            using TextSource source = TextSource.Open(run.Typed.GetValue(file)!);
+            using StreamReader text = source.OpenText();
+            AuthFile users = AuthFile.Read(await text.ReadToEndAsync(cancellation));
             AccountList existing = await AccountEdit.ListAsync(connection, cancellation);
             foreach (
                 (string user, string password, AccountRights rights) in users.Users.Where(each =>
@@ -338,7 +344,7 @@ internal static class UserVerb
     private static Verifier NewPassword(Invocation run, Option<string?> file, string user)
     {
         string? password = run.Typed.GetValue(file) is { } path
-            ? SecretText.ReadFile(path)
+            ? SecretText.ReadPassword(run.Terminal, path, isNew: true)
             : SecretText.ReadVariable(run.Terminal, "GRAFT_NEW_PASSWORD") ?? PromptTwice(run, user);
         return password is null ? throw Failure.Usage("a new password is required: use --new-password-file FILE")
             : password.Length < PasswordLengthMin

@@ -29,8 +29,8 @@ internal sealed class SecretGuard : INodeGuard, IFactSource
             _path = file.CanSeek ? path : null;
             string[] secrets =
             [
-                .. SecretBytes
-                    .Read(bytes.ToArray())
+                .. StrictTextReader
+                    .Decode(bytes.ToArray())
                     .Split('\n', '\r')
                     .Select(static line => line.Trim())
                     .Where(static line => line.Length > 0 && !line.StartsWith('#')),

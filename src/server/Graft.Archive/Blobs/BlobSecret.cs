@@ -1,3 +1,5 @@
+using Graft.Network;
+
 namespace Graft.Archive;
 
 /// <summary>A secret for a storage account, from the environment variables of the Azure CLI or from a file.</summary>
@@ -60,10 +62,12 @@ internal sealed record BlobSecret(BlobSecretKind Kind, string Value, string Sour
         int length;
         try
         {
-            using var reader = new StreamReader(path);
+            using FileStream file = File.OpenRead(path);
+            using var reader = new StrictTextReader(file);
             length = reader.ReadBlock(buffer);
         }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or ArgumentException)
+        catch (Exception failed)
+            when (failed is IOException or UnauthorizedAccessException or ArgumentException or DecodingException)
         {
             throw Missing($"Could not read {path}: {failed.Message}", failed);
         }

@@ -1,4 +1,5 @@
 using Amazon.Runtime;
+using Graft.Network;
 
 namespace Graft.Archive;
 
@@ -72,9 +73,9 @@ internal sealed class BucketCredentials(string? file, Func<string, string?> envi
         string[] lines;
         try
         {
-            lines = File.ReadAllLines(path);
+            lines = StrictTextReader.ReadFile(path).Split('\n', '\r');
         }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or DecodingException)
         {
             throw Missing($"Could not read {path}: {failed.Message}", failed);
         }

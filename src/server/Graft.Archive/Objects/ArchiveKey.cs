@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Text;
+using Graft.Network;
 
 namespace Graft.Archive;
 
@@ -40,14 +41,14 @@ internal sealed class ArchiveKey
         {
             ArchiveKey[] keys =
             [
-                .. from line in File.ReadAllLines(path)
+                .. from line in StrictTextReader.ReadFile(path).Split('\n', '\r')
                 let digits = line.Trim()
                 where digits.Length > 0 && digits[0] != '#'
                 select new ArchiveKey(Convert.FromHexString(digits)),
             ];
             return keys.Length > 0 ? keys : throw new FormatException();
         }
-        catch (Exception failed) when (failed is FormatException or ArgumentException)
+        catch (Exception failed) when (failed is (FormatException and not DecodingException) or ArgumentException)
         {
             throw new ArchiveException(
                 ArchiveError.WrongKey,
@@ -56,7 +57,7 @@ internal sealed class ArchiveKey
                 failed
             );
         }
-        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or DecodingException)
         {
             throw new ArchiveException(
                 ArchiveError.WrongKey,

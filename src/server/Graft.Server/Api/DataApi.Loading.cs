@@ -17,7 +17,7 @@ internal sealed partial class DataApi
     {
         ReadOnlyMemory<byte> body = await exchange.ReadBodyAsync();
         ThrowIfNotText(body.Span[..Math.Min(body.Length, FileTypeSniffer.HeaderBytes)]);
-        string text = SqlEncoding.Read(body, exchange.Request.ContentType, isLoaded: true);
+        string text = SqlEncoding.Read(body, exchange.Request.ContentType);
         if (text.Length == 0)
         {
             throw new RequestRefusedException("no statements");
@@ -76,14 +76,12 @@ internal sealed partial class DataApi
         ThrowIfNotText(
             head.AsSpan(0, await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, exchange.Aborted))
         );
-        await using FileStream? converted = await SqlEncoding.ConvertAsync(
-            file,
-            exchange.Request.ContentType,
-            cluster.Options.NewUpload,
+        string? contentType = exchange.Request.ContentType;
+        await using FileStream? converted = await Task.Run(
+            () => SqlEncoding.Convert(file, contentType, cluster.Options.NewUpload, exchange.Aborted),
             exchange.Aborted
         );
         Stream text = converted ?? file;
-        text.SetLength(await SqlTextCheck.MeasureAsync(text, exchange.Aborted));
         if (text.Length == 0)
         {
             throw new RequestRefusedException("no statements");
@@ -165,11 +163,11 @@ internal sealed partial class DataApi
     {
         byte[] head = Encoding.UTF8.GetBytes(DumpHead);
         System.IO.Pipelines.ReadResult start = await body.ReadAtLeastAsync(
-            SqlTextCheck.Bom.Length + head.Length,
+            Encoding.UTF8.Preamble.Length + head.Length,
             cancellation
         );
-        ReadOnlySequence<byte> text = StartsWith(start.Buffer, SqlTextCheck.Bom)
-            ? start.Buffer.Slice(SqlTextCheck.Bom.Length)
+        ReadOnlySequence<byte> text = StartsWith(start.Buffer, Encoding.UTF8.Preamble)
+            ? start.Buffer.Slice(Encoding.UTF8.Preamble.Length)
             : start.Buffer;
         bool isDump = !keepsHead && StartsWith(text, head);
         body.AdvanceTo(isDump ? text.GetPosition(head.Length) : text.Start);

@@ -557,7 +557,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             {
                 null => [],
                 "" => throw new RequestRefusedException("query parameter not set"),
-                var sql => [new SqlStatement(SqlTextCheck.WithoutZeros(sql))],
+                var sql => [new SqlStatement(SqlEncoding.WithoutZeros(sql))],
             };
         }
 

@@ -90,10 +90,16 @@ internal sealed class SecretFile
 
     private static Content Parse(byte[] bytes)
     {
-        string[] lines = SecretBytes
-            .Read(bytes)
+        string[] lines = StrictTextReader
+            .Decode(bytes)
             .TrimStart('\uFEFF')
             .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        if (Array.Exists(lines, static line => line.Contains('\r', StringComparison.Ordinal)))
+        {
+            // Commands and library nodes would end the line there, and so use another secret.
+            throw new FormatException("a line ends with a carriage return alone; save the file with LF line ends.");
+        }
+
         string[] secrets = [.. lines.Where(static line => line != AnonymousMarker && !line.StartsWith('#'))];
         if (secrets.Length == 0)
         {

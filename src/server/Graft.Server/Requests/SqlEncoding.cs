@@ -1,183 +1,145 @@
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Unicode;
+using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Server;
 
 /// <summary>
-/// Decodes SQL text that isn't in UTF-8. The encoding is detected from a byte order mark or from zero bytes between
-/// characters, and otherwise taken from the charset in <c>Content-Type</c>.
+/// Decodes the SQL of a request with <see cref="StrictTextReader"/> and the charset in <c>Content-Type</c>. Every
+/// method throws <see cref="RequestRefusedException"/> unless SQLite will read the SQL exactly as it was sent.
 /// </summary>
-/// <remarks>
-/// The charset is used only if the text isn't valid UTF-8, because some clients declare a charset that they don't use.
-/// For loads without a declared charset, the encoding is detected as in <c>graft import</c>. Ordinary application
-/// requests get no such detection.
-/// </remarks>
 internal static class SqlEncoding
 {
-    private const int HeadBytes = 4;
+    private const string Advice =
+        "convert the SQL to UTF-8, or specify its encoding, as in Content-Type: text/plain; charset=windows-1252";
 
     /// <summary>Like <see cref="Read"/>, but doesn't copy plain UTF-8. A string would be twice as large.</summary>
     internal static SqlStatement ReadStatement(ReadOnlyMemory<byte> body, string? contentType) =>
-        Utf8.IsValid(body.Span) && !body.Span.Contains((byte)0) && !body.Span.StartsWith(Encoding.UTF8.Preamble)
-            ? SqlStatement.FromUtf8(body)
-            : new SqlStatement(Read(body, contentType));
+        IsPlain(body.Span, contentType) ? SqlStatement.FromUtf8(body) : new SqlStatement(Read(body, contentType));
 
     /// <summary>Decodes SQL text that is entirely in memory.</summary>
-    /// <param name="body">The encoded text.</param>
-    /// <param name="contentType">The request's Content-Type.</param>
-    /// <param name="isLoaded">
-    /// Whether the text may be a user's file. If so, the code page is detected from the content when unambiguous.
-    /// </param>
-    /// <exception cref="RequestRefusedException">
-    /// The text can't be decoded. The message gives the line and a remedy.
-    /// </exception>
-    internal static string Read(ReadOnlyMemory<byte> body, string? contentType, bool isLoaded = false)
+    internal static string Read(ReadOnlyMemory<byte> body, string? contentType)
     {
-        ReadOnlySpan<byte> bytes = body.Span;
-        Encoding? encoding = OfText(bytes);
-        if (encoding is null && !Utf8.IsValid(bytes))
+        if (IsPlain(body.Span, contentType))
         {
-            using var stream = new MemoryStream(body.ToArray());
-            encoding = OfHeader(contentType) ?? (isLoaded ? DetectFromContent(stream) : null);
-        }
-
-        if (encoding is null)
-        {
-            return SqlTextCheck.Read(bytes);
+            return Encoding.UTF8.GetString(body.Span);
         }
 
         try
         {
-            return SqlTextCheck.WithoutZeros(encoding.GetString(bytes[BomLengthOf(bytes, encoding)..]));
+            using var bytes = new MemoryStream(body.ToArray());
+            using StrictTextReader reader = Open(bytes, DeclaredFor(bytes, contentType));
+            string sql = reader.ReadToEnd();
+            return ScriptCheck.FindProblem(sql) is { } problem ? throw new RequestRefusedException(problem) : sql;
         }
-        catch (DecoderFallbackException exception)
+        catch (DecodingException invalid)
         {
-            throw Refused(encoding, exception);
+            throw new RequestRefusedException(invalid.Message);
         }
     }
 
-    /// <summary>Transcodes a file from another encoding to UTF-8.</summary>
-    /// <param name="text">The file.</param>
+    /// <summary>Checks a script of any length, and converts it to UTF-8 if necessary.</summary>
+    /// <param name="script">The script.</param>
     /// <param name="contentType">The request's Content-Type.</param>
     /// <param name="newFile">Returns a path for the converted file.</param>
-    /// <param name="cancellation">Cancels the conversion.</param>
+    /// <param name="cancellation">Cancels the check.</param>
     /// <returns>
-    /// A temporary file that is deleted when the stream closes, or null if the text is already UTF-8.
+    /// A temporary file that is deleted when the stream closes, or null if the script is already plain UTF-8.
     /// </returns>
-    /// <exception cref="RequestRefusedException">
-    /// The encoding can't be determined, or the text isn't valid in that encoding.
-    /// </exception>
-    internal static async Task<FileStream?> ConvertAsync(
-        Stream text,
+    internal static FileStream? Convert(
+        Stream script,
         string? contentType,
         Func<string> newFile,
         CancellationToken cancellation
     )
     {
-        byte[] head = new byte[HeadBytes];
-        text.Position = 0;
-        int count = await text.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation);
-        Encoding? encoding = OfText(head.AsSpan(0, count))
-            ?? (await IsUtf8Async(text, cancellation) ? null : OfHeader(contentType) ?? DetectFromContent(text));
-        if (encoding is null)
-        {
-            return null;
-        }
-
-        var converted = new FileStream(
-            newFile(),
-            FileMode.CreateNew,
-            FileAccess.ReadWrite,
-            FileShare.None,
-            bufferSize: 0,
-            FileOptions.DeleteOnClose
-        );
+        Encoding? declared;
         try
         {
-            text.Position = BomLengthOf(head.AsSpan(0, count), encoding);
-            await using Stream read = Encoding.CreateTranscodingStream(
-                text,
-                encoding,
-                new UTF8Encoding(encoderShouldEmitUTF8Identifier: false),
-                leaveOpen: true
-            );
-            await read.CopyToAsync(converted, cancellation);
+            declared = DeclaredFor(script, contentType);
+            using StrictTextReader reader = Open(script, declared);
+            ScriptCheck.ThrowIfPartIsIgnored(reader, cancellation);
+            if (declared is null && reader.MarkLength == 0)
+            {
+                return null;
+            }
+        }
+        catch (FormatException invalid)
+        {
+            throw new RequestRefusedException(invalid.Message);
+        }
+
+        FileStream converted = File.Create(newFile(), bufferSize: 0, FileOptions.DeleteOnClose);
+        try
+        {
+            using StrictTextReader reader = Open(script, declared);
+            using var writer = new StreamWriter(converted, bufferSize: 1 << 16, leaveOpen: true);
+            reader.CopyTo(writer);
             return converted;
         }
-        catch (Exception failed)
+        catch
         {
-            await converted.DisposeAsync();
-            if (failed is DecoderFallbackException decodingError)
-            {
-                throw Refused(encoding, decodingError);
-            }
-
+            converted.Dispose();
             throw;
         }
     }
 
-    private static async Task<bool> IsUtf8Async(Stream text, CancellationToken cancellation)
+    /// <summary>Validates a statement that arrived as a JSON string or in a URL.</summary>
+    /// <returns>The statement without trailing zero characters.</returns>
+    internal static string WithoutZeros(string sql)
+    {
+        int zero = sql.IndexOf('\0', StringComparison.Ordinal);
+        return zero < 0 ? sql
+            : !sql.AsSpan(zero).ContainsAnyExcept("\0 \t\r\n") ? sql[..zero]
+            : throw new RequestRefusedException(
+                $"line {1 + sql.AsSpan(0, zero).Count('\n')} of the SQL contains a zero byte (NUL), and SQLite would "
+                    + "ignore everything after it. Remove the byte, or write the value in hexadecimal: "
+                    + "CAST(x'610062' AS TEXT)"
+            );
+    }
+
+    // Whether decoding would return the same bytes.
+    private static bool IsPlain(ReadOnlySpan<byte> body, string? contentType) =>
+        !body.Contains((byte)0)
+        && (Ascii.IsValid(body) || (Utf8.IsValid(body) && CharsetOf(contentType) is null))
+        && StrictTextReader.FromMark(body) is null
+        && ScriptCheck.FindProblem(body) is null;
+
+    private static StrictTextReader Open(Stream bytes, Encoding? declared)
+    {
+        bytes.Position = 0;
+        return new StrictTextReader(bytes, Advice, declared);
+    }
+
+    // Returns null for UTF-8.
+    private static string? CharsetOf(string? contentType) =>
+        MediaTypeHeaderValue.TryParse(contentType, out MediaTypeHeaderValue? type)
+        && type.CharSet?.Trim('"') is { Length: > 0 } name
+        && name.ToUpperInvariant() is not ("UTF-8" or "UTF8")
+            ? name
+            : null;
+
+    // Some HTTP clients declare ISO-8859-1 by default, whatever they send. Obeying them would store garbled text.
+    private static Encoding? DeclaredFor(Stream bytes, string? contentType) =>
+        CharsetOf(contentType) is not { } name ? null
+        : !HasUtf8Sequences(bytes) ? StrictTextReader.Named(name)
+        : throw new RequestRefusedException(
+            $"Content-Type declares the charset {name}, but the SQL is also valid UTF-8, with other characters; "
+                + "send UTF-8, and declare charset=utf-8"
+        );
+
+    private static bool HasUtf8Sequences(Stream bytes)
     {
         try
         {
-            await SqlTextCheck.MeasureAsync(text, cancellation);
-            return true;
+            using StrictTextReader reader = Open(bytes, null);
+            return reader.CopyTo(TextWriter.Null) < bytes.Length && reader.MarkLength == 0;
         }
-        catch (RequestRefusedException)
+        catch (DecodingException)
         {
             return false;
         }
     }
-
-    private static Encoding? OfText(ReadOnlySpan<byte> start) =>
-        start switch
-        {
-            [0xFF, 0xFE, 0, 0, ..] => Strict("utf-32"),
-            [0, 0, 0xFE, 0xFF, ..] => Strict("utf-32BE"),
-            [0xFF, 0xFE, ..] or [not 0, 0, not 0, 0, ..] => Strict("utf-16"),
-            [0xFE, 0xFF, ..] or [0, not 0, 0, not 0, ..] => Strict("utf-16BE"),
-            _ => null,
-        };
-
-    private static Encoding? OfHeader(string? contentType) =>
-        MediaTypeHeaderValue.TryParse(contentType, out MediaTypeHeaderValue? type)
-        && type.CharSet?.Trim('"') is { Length: > 0 } name
-        && !name.Equals("utf-8", StringComparison.OrdinalIgnoreCase)
-            ? Strict(name)
-            : null;
-
-    private static Encoding DetectFromContent(Stream text)
-    {
-        try
-        {
-            return TextEncoding
-                .Find(text, "specify the encoding, for example Content-Type: text/plain; charset=windows-1252")
-                .Encoding;
-        }
-        catch (FormatException exception)
-        {
-            throw new RequestRefusedException(exception.Message);
-        }
-    }
-
-    // Returns an encoding that throws on invalid bytes.
-    private static Encoding Strict(string name)
-    {
-        try
-        {
-            return TextEncoding.Named(name).Encoding;
-        }
-        catch (FormatException unknown)
-        {
-            throw new RequestRefusedException($"Content-Type: {unknown.Message}");
-        }
-    }
-
-    private static int BomLengthOf(ReadOnlySpan<byte> start, Encoding encoding) =>
-        encoding.GetPreamble() is { Length: > 0 } mark && start.StartsWith(mark) ? mark.Length : 0;
-
-    private static RequestRefusedException Refused(Encoding encoding, DecoderFallbackException exception) =>
-        new($"the SQL text is not valid {encoding.WebName}: {exception.Message}");
 }

@@ -118,7 +118,7 @@ internal static class StatementParser
     {
         ReadOnlyMemory<byte> sql = ReadText(ref reader, body);
         return sql.Span.Contains((byte)0)
-            ? Encoding.UTF8.GetBytes(SqlTextCheck.WithoutZeros(Encoding.UTF8.GetString(sql.Span)))
+            ? Encoding.UTF8.GetBytes(SqlEncoding.WithoutZeros(Encoding.UTF8.GetString(sql.Span)))
             : sql;
     }
 

@@ -1,4 +1,5 @@
 using System.Text.Unicode;
+using Graft.Network;
 
 namespace Graft.Sqlite;
 
@@ -112,7 +113,7 @@ internal static class FileTypeSniffer
     // Text has few control characters, whereas about one in ten random bytes is one.
     private static bool IsBinary(ReadOnlySpan<byte> head)
     {
-        if (head.Length < MinSampleBytes || Utf8.IsValid(head) || TextEncoding.FromByteOrderMark(head) is not null)
+        if (head.Length < MinSampleBytes || Utf8.IsValid(head) || StrictTextReader.FromMark(head) is not null)
         {
             return false;
         }

@@ -135,10 +135,14 @@ public sealed class RoundTripTests(ImportServer server) : IClassFixture<ImportSe
     private async Task<string> QueryAsync(params string[] flags) =>
         (await server.RunAsync(0, ["query", Select, .. flags])).Out;
 
-    private Task ImportAsync(string name, string export, params string[] flags) =>
-        AssertRefillsAsync(async () =>
-            await server.RunAsync(0, ["import", await server.SaveAsync(name, export), .. flags])
+    // Only CSV has no escape for a NUL, which an import accepts if the encoding is named.
+    private Task ImportAsync(string name, string export, params string[] flags)
+    {
+        string[] encoding = name is "t.csv" or "t.tsv" ? ["--encoding", "utf-8"] : [];
+        return AssertRefillsAsync(async () =>
+            await server.RunAsync(0, ["import", await server.SaveAsync(name, export), .. flags, .. encoding])
         );
+    }
 
     private async Task AssertRefillsAsync(Func<Task> load)
     {

@@ -20,8 +20,10 @@ test('CSV files saved by spreadsheets are parsed', () => {
   ]);
 });
 
-test('A file in a legacy encoding keeps its characters', () => {
-  assert.equal(decode(new Uint8Array([0x5a, 0xfc])), 'Zü');
+test('A file must be UTF-8, or have a byte order mark', () => {
+  assert.throws(() => decode(new Uint8Array([0x0a, 0x5a, 0xfc])), /Line 2 is not valid UTF-8.*--encoding/);
+  assert.throws(() => decode(new Uint8Array([0x5a, 0x00])), /Line 1 contains a NUL/);
+  assert.equal(decode(new Uint8Array([0xfe, 0xff, 0x00, 0x5a])), 'Z');
   assert.equal(decode(new Uint8Array([0xef, 0xbb, 0xbf, 0x5a, 0xc3, 0xbc])), 'Zü');
   assert.equal(decode(new Uint8Array([0xff, 0xfe, 0x5a, 0x00])), 'Z');
 });

@@ -15,11 +15,11 @@ public sealed class SqlEncodingTests : IDisposable
         new()
         {
             { "utf-8", true, null },
-            { "utf-8", false, "text/plain; charset=windows-1252" },
+            { "utf-8", false, "text/plain; charset=UTF8" },
             { "utf-16", true, null },
-            { "utf-16", false, "text/plain" },
+            { "utf-16", false, "text/plain; charset=utf-16" },
             { "utf-16BE", true, "text/plain; charset=utf-8" },
-            { "utf-16BE", false, null },
+            { "utf-32BE", true, null },
             { "utf-32", true, null },
             { "windows-1252", false, "text/plain; charset=windows-1252" },
             { "iso-8859-1", false, "text/plain;charset=\"ISO-8859-1\"" },
@@ -32,75 +32,88 @@ public sealed class SqlEncodingTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Stored))]
-    public async Task Encoding_is_detected_from_the_BOM_zero_bytes_or_charset(
-        string encoding,
-        bool hasMark,
-        string? contentType
-    )
+    public void The_encoding_is_that_of_the_BOM_or_the_charset(string encoding, bool hasMark, string? contentType)
     {
         var stored = Encoding.GetEncoding(encoding);
         byte[] body = [.. hasMark ? stored.GetPreamble() : [], .. stored.GetBytes(Sql)];
-        using var file = new MemoryStream(body);
 
+        Assert.Equal(Sql, SqlEncoding.ReadStatement(body, contentType).Sql);
         Assert.Equal(Sql, SqlEncoding.Read(body, contentType));
-        Assert.Equal(Sql, await ReadFileAsync(file, contentType));
-    }
-
-    /// <summary>
-    /// As in graft import, the encoding is inferred: these bytes decode to the same letters in every likely code page.
-    /// </summary>
-    [Fact]
-    public async Task The_encoding_of_loaded_SQL_is_inferred_from_its_content()
-    {
-        byte[] body = Encoding.Latin1.GetBytes(Sql);
-        using var file = new MemoryStream(body);
-
-        Assert.Equal(Sql, SqlEncoding.Read(body, null, isLoaded: true));
-        Assert.Equal(Sql, await ReadFileAsync(file, null));
-        Assert.StartsWith(
-            "the SQL text is not valid UTF-8: line 2 contains the byte 0xF6. Specify the encoding",
-            Assert.Throws<RequestRefusedException>(() => SqlEncoding.Read(body, null)).Message,
-            StringComparison.Ordinal
-        );
+        Assert.Equal(Sql, ReadFile(body, contentType));
     }
 
     [Theory]
-    [InlineData(null, "line 2 is not valid UTF-8, and the encoding is ambiguous: ")]
-    [InlineData(
-        "text/plain; charset=nonsense",
-        "Content-Type: unknown encoding 'nonsense'; supported encodings include utf-8"
-    )]
-    [InlineData("text/plain; charset=us-ascii", "the SQL text is not valid us-ascii: ")]
-    public async Task Undecodable_text_is_rejected_with_a_workaround(string? contentType, string why)
+    [InlineData(Sql, "windows-1252", null, "line 2 is not valid UTF-8; convert the SQL to UTF-8, or specify its")]
+    [InlineData(Sql, "windows-1252", "nonsense", "unknown encoding 'nonsense'; supported encodings include utf-8")]
+    [InlineData(Sql, "windows-1252", "us-ascii", "line 2 is not valid us-ascii; ")]
+    [InlineData(Sql, "utf-8", "ISO-8859-1", "Content-Type declares the charset ISO-8859-1, but the SQL is also valid")]
+    [InlineData("SELECT 1;", "utf-16", null, "line 1 contains a NUL character")]
+    [InlineData("SELECT 1;\nSELECT '\0';", "utf-8", null, "line 2 contains a NUL character")]
+    [InlineData("SELECT 1;\n\0\0", "utf-8", null, "line 2 contains a NUL character")]
+    [InlineData("-- one\rSELECT 1\r", "utf-8", null, "the comment '-- one' ends with a carriage return")]
+    [InlineData("SELECT 1; -- one\rSELECT 2;\nSELECT 3;", "utf-8", null, "the comment '-- one' ends with a carriage")]
+    public void Text_that_could_be_misread_is_rejected(string sql, string encoding, string? charset, string why)
     {
-        byte[] body = Encoding.GetEncoding(1251).GetBytes("SELECT 1;\nSELECT 'Москва';\n");
-        using var file = new MemoryStream(body);
+        byte[] body = Encoding.GetEncoding(encoding).GetBytes(sql);
+        string contentType = charset is null ? "text/plain" : $"text/plain; charset={charset}";
 
-        Assert.StartsWith(
-            why,
-            Assert.Throws<RequestRefusedException>(() => SqlEncoding.Read(body, contentType, isLoaded: true)).Message,
-            StringComparison.Ordinal
-        );
-        Assert.StartsWith(
-            why,
-            (await Assert.ThrowsAsync<RequestRefusedException>(() => ReadFileAsync(file, contentType))).Message,
-            StringComparison.Ordinal
+        Assert.All<Action>(
+            [
+                () => SqlEncoding.ReadStatement(body, contentType),
+                () => SqlEncoding.Read(body, contentType),
+                () => ReadFile(body, contentType),
+            ],
+            read =>
+                Assert.StartsWith(why, Assert.Throws<RequestRefusedException>(read).Message, StringComparison.Ordinal)
         );
         Assert.Empty(Directory.EnumerateFiles(_directory));
     }
 
-    private async Task<string> ReadFileAsync(Stream file, string? contentType)
+    [Theory]
+    [InlineData("SELECT 1;\rSELECT 2;\r-- end\r")]
+    [InlineData("-- one\r\nSELECT '-- a\rb;'; -- two\r\n")]
+    [InlineData("/* -- one\r; */ CREATE TABLE t(a -- two\r three\n);")]
+    public void Carriage_returns_that_hide_no_statement_are_kept(string sql)
     {
-        await using FileStream? converted = await SqlEncoding.ConvertAsync(
+        Assert.Equal(sql, SqlEncoding.Read(Encoding.UTF8.GetBytes(sql), null));
+        Assert.Equal(sql, ReadFile(Encoding.UTF8.GetBytes(sql), null));
+    }
+
+    [Theory]
+    [InlineData("[\"SELECT 1\\u0000\\n\"]", "SELECT 1")]
+    [InlineData("[[\"SELECT ?\\u0000\", \"a\\u0000b\"]]", "SELECT ?")]
+    [InlineData("[\"SELECT 1;\\n\\u0000SELECT 2\"]", null)]
+    [InlineData("[[\"SELECT '\\u0000', ?\", 1]]", null)]
+    public void Statements_in_JSON_are_checked_for_zero_bytes(string json, string? sql)
+    {
+        byte[] body = Encoding.UTF8.GetBytes(json);
+
+        if (sql is null)
+        {
+            Assert.Contains(
+                "contains a zero byte",
+                Assert.Throws<RequestRefusedException>(() => StatementParser.Parse(body)).Message,
+                StringComparison.Ordinal
+            );
+            return;
+        }
+
+        Assert.Equal(sql, Assert.Single(StatementParser.Parse(body)).Sql);
+    }
+
+    private string ReadFile(byte[] body, string? contentType)
+    {
+        using var file = new MemoryStream(body);
+        using FileStream? converted = SqlEncoding.Convert(
             file,
             contentType,
             () => Path.Join(_directory, Path.GetRandomFileName()),
             TestContext.Current.CancellationToken
         );
-        Stream text = converted ?? file;
-        await SqlTextCheck.MeasureAsync(text, TestContext.Current.CancellationToken);
+        using var bytes = new MemoryStream();
+        Stream text = converted ?? (Stream)file;
         text.Position = 0;
-        using var read = new StreamReader(text, leaveOpen: true);
-        return await read.ReadToEndAsync(TestContext.Current.CancellationToken);
+        text.CopyTo(bytes);
+        return Encoding.UTF8.GetString(bytes.ToArray());
     }
 }

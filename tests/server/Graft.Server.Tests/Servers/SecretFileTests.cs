@@ -44,7 +44,19 @@ public sealed class SecretFileTests : IDisposable
         File.WriteAllBytes(_path, [.. System.Text.Encoding.ASCII.GetBytes(Old), 0xFC]);
         string message = Assert.Throws<ArgumentException>(() => new SecretFile(_path, _time)).Message;
 
-        Assert.Contains("is not valid UTF-8. Save it as UTF-8", message, StringComparison.Ordinal);
+        Assert.Contains("line 1 is not valid UTF-8; save the file as UTF-8", message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("\r*\r", "carriage return")]
+    [InlineData("\0", "NUL")]
+    public void A_file_that_readers_could_disagree_about_is_refused(string end, string cause)
+    {
+        File.WriteAllText(_path, Old + end);
+
+        string message = Assert.Throws<ArgumentException>(() => new SecretFile(_path, _time)).Message;
+
+        Assert.Contains(cause, message, StringComparison.Ordinal);
     }
 
     [Fact]

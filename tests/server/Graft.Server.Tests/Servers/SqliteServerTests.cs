@@ -408,7 +408,7 @@ public sealed class SqliteServerTests : IAsyncLifetime
             await follower.Client.GetAsync("/api/v1/load")
         );
         Assert.StartsWith(
-            "400 line 30,007 is not valid UTF-8, and the encoding is ambiguous: ",
+            "400 line 30,007 is not valid UTF-8; ",
             await follower.Client.SendBytesAsync("/db/load", [.. System.Text.Encoding.UTF8.GetBytes(dump), 0xC3, 0xEE]),
             StringComparison.Ordinal
         );
@@ -419,12 +419,17 @@ public sealed class SqliteServerTests : IAsyncLifetime
     [Trait("Tier", "All")]
     [InlineData(0)]
     [InlineData(600_000)]
-    public async Task SQL_with_a_BOM_and_trailing_zero_bytes_is_loaded(int blanks)
+    public async Task SQL_with_a_BOM_is_loaded_unless_it_ends_with_zero_bytes(int blanks)
     {
         string text =
             $"\uFEFFPRAGMA foreign_keys=OFF;\nCREATE TABLE t(a);{new string(' ', blanks)}INSERT INTO t "
-            + $"VALUES('größer');\n{new string('\0', 70_000)}";
+            + "VALUES('größer');\n";
 
+        Assert.StartsWith(
+            "400 line 3 contains a NUL character",
+            await Client.AskAsync(HttpMethod.Post, "/db/load", text + new string('\0', 70_000), "text/plain"),
+            StringComparison.Ordinal
+        );
         Assert.StartsWith(
             """200 {"results":[{""",
             await Client.AskAsync(HttpMethod.Post, "/db/load", text, "text/plain"),

@@ -13,17 +13,28 @@ import { quoteName } from './keywords.js';
  * `hasCommas`: the decimal separator is a comma. `notes`: which cells become NULL, or keep a column from being numeric.
  */
 
-/** @param {Uint8Array} bytes Usually UTF-8, but older applications write other encodings. */
+/** @param {Uint8Array} bytes UTF-8, or UTF-16 with a byte order mark. Anything else is refused. */
 export function decode(bytes) {
-  if (bytes[0] === 0xff && bytes[1] === 0xfe) {
-    return new TextDecoder('utf-16le').decode(bytes);
+  const mark = (bytes[0] << 8) | bytes[1];
+  const encoding = mark === 0xfffe ? 'UTF-16LE' : mark === 0xfeff ? 'UTF-16BE' : 'UTF-8';
+  /** @param {string} text @param {string} character @param {string} problem */
+  const refusal = (text, character, problem) =>
+    new Error(
+      `Line ${text.slice(0, text.indexOf(character)).split('\n').length} ${problem}. ` +
+        'Save the file as UTF-8, or use graft import with --encoding.',
+    );
+  let text;
+  try {
+    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    throw refusal(new TextDecoder(encoding).decode(bytes), '\ufffd', `is not valid ${encoding}`);
   }
 
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-  } catch {
-    return new TextDecoder('windows-1252').decode(bytes);
+  if (text.includes('\0')) {
+    throw refusal(text, '\0', 'contains a NUL character');
   }
+
+  return text;
 }
 
 /** @param {string} text The first line holds the column names. @returns {Sheet} */
