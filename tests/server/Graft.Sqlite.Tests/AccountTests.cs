@@ -507,7 +507,7 @@ public sealed class AccountTests
         using var dump = new MemoryStream();
         await database.Machine.DumpAsync(dump, ["leak", "plain", "further"], TestContext.Current.CancellationToken);
         string text = System.Text.Encoding.UTF8.GetString(dump.ToArray());
-        Assert.Contains("-- left out: leak can't be read", text, StringComparison.Ordinal);
+        Assert.Contains("CREATE VIRTUAL TABLE leak", text, StringComparison.Ordinal);
         Assert.DoesNotContain("user ada", text, StringComparison.Ordinal);
     }
 

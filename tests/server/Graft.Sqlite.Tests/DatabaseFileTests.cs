@@ -98,22 +98,6 @@ public sealed class DatabaseFileTests : IDisposable
         );
     }
 
-    [Fact]
-    public void A_contentless_full_text_index_is_reported_as_omitted()
-    {
-        DatabaseFile.Make(
-            PathOf("one"),
-            "CREATE VIRTUAL TABLE f USING fts5(a, content=''); INSERT INTO f(rowid, a) VALUES (1, 'word')"
-        );
-        using DatabaseFile one = DatabaseFile.Open(PathOf("one"));
-
-        Assert.Contains(
-            "f is a contentless full-text index",
-            Assert.Single(one.Dump(TextWriter.Null, [])),
-            StringComparison.Ordinal
-        );
-    }
-
     /// <summary>Regression cases: each was omitted from a dump or produced a dump that SQLite could not read.</summary>
     [Theory]
     [InlineData(

@@ -174,7 +174,7 @@ public sealed class GeneratedDumpTests : IDisposable
                 _ => "",
             };
             TryExecute(connection, sql);
-            int rows = IsOfAnother(connection, name) || IsContentless(connection, name) ? 0 : 3;
+            int rows = IsOfAnother(connection, name) ? 0 : 3;
             for (int row = 0; row < rows; row++)
             {
                 TryExecute(
@@ -187,20 +187,6 @@ public sealed class GeneratedDumpTests : IDisposable
             }
         }
 
-        // A dump rebuilds external-content indexes, so they must match their content here.
-        foreach (
-            DumpedTable table in DumpedTable
-                .ReadAll(connection)
-                .Where(static table => table.Virtual?.Content?.Length > 0)
-        )
-        {
-            string quoted = TableShape.Quoted(RawText.Readable(table.Name));
-            if (!TryExecute(connection, $"INSERT INTO {quoted}({quoted}) VALUES ('rebuild')"))
-            {
-                TryExecute(connection, $"INSERT INTO {quoted}(rowid, a) SELECT rowid, a FROM {quoted}");
-            }
-        }
-
         connection.Execute($"PRAGMA user_version={random.NextBelow(3)}; COMMIT");
     }
 
@@ -208,14 +194,6 @@ public sealed class GeneratedDumpTests : IDisposable
     private static bool IsOfAnother(SqliteConnection connection, string name) =>
         TableShape.Column(connection, "SELECT name FROM sqlite_master WHERE type='table'").Contains(name)
         && !DumpedTable.ReadAll(connection).Exists(table => RawText.Readable(table.Name) == name);
-
-    // The entries of such an index cannot be dumped as SQL.
-    private static bool IsContentless(SqliteConnection connection, string name) =>
-        connection.Scalar(
-            $"SELECT 1 FROM sqlite_master WHERE name='{name.Replace("'", "''", StringComparison.Ordinal)}' AND sql "
-                + "LIKE '%USING fts%content%=%'"
-        )
-            is not null;
 
     private static bool TryExecute(SqliteConnection connection, string sql)
     {
@@ -259,8 +237,8 @@ public sealed class GeneratedDumpTests : IDisposable
             .Select(static line => $"- {line}")
             .Concat(found.Except(expected).Select(static line => $"+ {line}"));
 
-    // Shadow tables are compared by name only, because their content depends on write order. Virtual tables that cannot
-    // be opened are skipped, since they could not be recreated either.
+    // Shadow tables are compared by name only, because their content depends on write order. A search compares the
+    // entries of full-text indexes. Virtual tables that cannot be opened are skipped.
     private static string[] Contents(string path)
     {
         using SqliteConnection connection = SqliteConnection.Open(
@@ -304,7 +282,6 @@ public sealed class GeneratedDumpTests : IDisposable
         );
         foreach (
             string table in tables
-                .Where(static table => table.Virtual?.Content != "")
                 .Select(static table => RawText.Readable(table.Name))
                 .Where(table => IsOpened(connection, table))
         )
@@ -315,6 +292,10 @@ public sealed class GeneratedDumpTests : IDisposable
             lines.AddRange(
                 Rows(connection, $"SELECT rowid FROM {TableShape.Quoted(table)}")
                     .Select(row => $"{table}, rowid: {row}")
+            );
+            lines.AddRange(
+                Rows(connection, $"SELECT rowid FROM {TableShape.Quoted(table)}('more')")
+                    .Select(row => $"{table}, match: {row}")
             );
         }
 

@@ -70,23 +70,65 @@ public sealed class SqlDumpTests
         Assert.Equal("5", await second.RowsAsync("SELECT id FROM boxes WHERE x0 <= 1.5 AND x1 >= 1.5"));
     }
 
-    [Fact]
-    public async Task A_dump_reports_a_contentless_index_as_omitted()
+    [Theory]
+    [InlineData("fts5(a, content='')")]
+    [InlineData("fts5(a, content='', contentless_delete=1)")]
+    [InlineData("fts5(a, b UNINDEXED, content='', contentless_unindexed=1)")]
+    [InlineData("fts5(a, content='', columnsize=0, detail=none)")]
+    [InlineData("fts5(a, content=t)")]
+    [InlineData("fts5(a, content=missing)")]
+    [InlineData("fts5(a, locale=1)")]
+    [InlineData("fts4(a, content='')")]
+    [InlineData("fts4(a, content=t)")]
+    [InlineData("fts4(a, compress=hex, uncompress=lower)")]
+    public async Task A_dump_keeps_the_matches_of_an_index_whose_text_cannot_be_read_back(string module)
     {
-        await using TestDatabase database = await TestDatabase.OpenAsync();
-        Assert.Null(
-            (
-                await database.ExecuteAsync(
-                    "CREATE TABLE t(a); INSERT INTO t VALUES (5); CREATE VIRTUAL TABLE f USING fts5(a, content='')"
-                )
-            ).FirstFailure
+        const string Search = "SELECT rowid FROM f WHERE f MATCH 'invoice' ORDER BY rowid";
+        await using TestDatabase first = await TestDatabase.OpenAsync();
+        SqlAnswer made = await first.ExecuteAsync(
+            $"""
+            CREATE TABLE t(a);
+            INSERT INTO t VALUES ('invoice'), ('an invoice that is not indexed'), ('invoice due');
+            CREATE VIRTUAL TABLE f USING {module};
+            INSERT INTO f(rowid, a) VALUES (1, 'invoice'), (3, 'invoice due'), (4, 'receipt');
+            """
         );
+        Assert.Null(made.FirstFailure);
+        await using TestDatabase executed = await TestDatabase.OpenAsync();
+        await using TestDatabase restored = await TestDatabase.OpenAsync();
+        string path = Path.Join(restored.Directory, "dump.db");
 
-        string text = await DumpAsync(database);
+        string dump = await DumpAsync(first);
+        SqlAnswer ran = await executed.ExecuteAsync(dump);
+        DatabaseFile.Make(path, dump);
+        byte[] file = await File.ReadAllBytesAsync(path, TestContext.Current.CancellationToken);
+        SqlAnswer loaded = await SnapshotTests.LoadAsync(restored, file);
 
-        Assert.Contains("INSERT INTO \"t\"(rowid,\"a\") VALUES(1,5);\n", text, StringComparison.Ordinal);
-        Assert.Contains("\n-- left out: f is a contentless full-text index", text, StringComparison.Ordinal);
-        Assert.Empty(database.LeftoverFiles);
+        Assert.Null(ran.FirstFailure);
+        Assert.Null(loaded.Refusal);
+        Assert.Empty(first.LeftoverFiles);
+        foreach (TestDatabase copy in new[] { executed, restored })
+        {
+            Assert.Null((await copy.ExecuteAsync("INSERT INTO f(rowid, a) VALUES (9, 'invoice')")).FirstFailure);
+            Assert.Equal("1\n3\n9", await copy.RowsAsync(Search));
+        }
+    }
+
+    [Fact]
+    public async Task A_dump_of_a_contentless_index_alone_keeps_its_deletions()
+    {
+        await using TestDatabase first = await TestDatabase.OpenAsync();
+        await first.ExecuteAsync(
+            "CREATE TABLE other(a); CREATE VIRTUAL TABLE f USING fts5(a, content='', contentless_delete=1); "
+                + "INSERT INTO f(rowid, a) VALUES (1, 'word'), (2, 'word'), (3, 'word')"
+        );
+        await first.ExecuteAsync("DELETE FROM f WHERE rowid = 2");
+        await using TestDatabase second = await TestDatabase.OpenAsync();
+
+        await second.ExecuteAsync(await DumpAsync(first, "f"));
+        await second.ExecuteAsync("DELETE FROM f WHERE rowid = 3");
+
+        Assert.Equal("1", await second.RowsAsync("SELECT rowid FROM f('word')"));
     }
 
     [Fact]
@@ -117,6 +159,7 @@ public sealed class SqlDumpTests
 
         Assert.Null(loaded.FirstFailure);
         Assert.Equal("'here'", await second.RowsAsync("SELECT a FROM kept"));
+        Assert.Equal("2", await second.RowsAsync("SELECT count(*) FROM sqlite_master WHERE sql LIKE '%VIRTUAL%'"));
         string path = Path.Join(first.Directory, "backup");
         await File.WriteAllBytesAsync(path, backup.ToArray(), TestContext.Current.CancellationToken);
         using DatabaseFile file = DatabaseFile.Open(path);

@@ -32,7 +32,7 @@ public sealed class UnusualSchemaTests
         Assert.Null(file.FindRefusal());
         Assert.Empty(file.FindBrokenKeys());
         Assert.Contains(new DatabaseTable("p", 1), file.CountRows());
-        Assert.All(file.Dump(TextWriter.Null, []), line => Assert.StartsWith("f ", line, StringComparison.Ordinal));
+        Assert.Empty(file.Dump(TextWriter.Null, []));
         Assert.Null(loaded.Refusal);
         Assert.Equal("1", await target.RowsAsync("SELECT count(*) FROM c"));
         Assert.NotEmpty(await source.ImageAsync());

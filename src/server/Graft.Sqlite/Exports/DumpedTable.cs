@@ -9,7 +9,7 @@ internal sealed record DumpedTable(string Name, string Sql, VirtualTable? Virtua
 {
     internal string Quoted => TableShape.Quoted(Name);
 
-    /// <summary>The shadow tables of an extension's virtual table, which are readable without the extension.</summary>
+    /// <summary>The shadow tables of a virtual table, which are readable without its module.</summary>
     internal List<DumpedTable> Storage { get; } = [];
 
     /// <summary>Reads the user's tables in creation order, excluding shadow tables.</summary>
@@ -30,22 +30,26 @@ internal sealed record DumpedTable(string Name, string Sql, VirtualTable? Virtua
             tables.Add(new DumpedTable(RawText.Of(read, 0), sql, VirtualTable.Read(sql)));
         }
 
-        Dictionary<string, VirtualTable> all = tables
+        Dictionary<string, DumpedTable> owners = tables
             .Where(static table => table.Virtual is not null)
-            .ToDictionary(
-                static table => RawText.Key(table.Name),
-                static table => table.Virtual!,
-                StringComparer.Ordinal
-            );
-        tables.RemoveAll(table =>
+            .ToDictionary(static table => RawText.Key(table.Name), StringComparer.Ordinal);
+        var shadows = new HashSet<DumpedTable>();
+        foreach (DumpedTable table in tables.Where(static table => table.Virtual is null))
         {
             string name = RawText.Key(table.Name);
             int end = name.LastIndexOf('_');
-            return table.Virtual is null
-                && end > 0
-                && all.TryGetValue(name[..end], out VirtualTable? owner)
-                && owner.HasShadowTable(name[(end + 1)..], table.Sql);
-        });
+            if (
+                end > 0
+                && owners.TryGetValue(name[..end], out DumpedTable? owner)
+                && owner.Virtual!.HasShadowTable(name[(end + 1)..], table.Sql)
+            )
+            {
+                owner.Storage.Add(table);
+                shadows.Add(table);
+            }
+        }
+
+        tables.RemoveAll(shadows.Contains);
         foreach (DumpedTable owner in tables.FindAll(static table => table.Virtual is { IsOfExtension: true }))
         {
             var names = Modules

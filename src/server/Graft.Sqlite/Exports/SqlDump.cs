@@ -8,11 +8,10 @@ namespace Graft.Sqlite;
 /// and so can a cluster.
 /// </summary>
 /// <remarks>
-/// Implicit rowids are included, because full-text indexes and other data refer to them. A virtual table is recreated
-/// by its own statement and filled with ordinary inserts; its shadow tables are omitted, and so are <c>ANALYZE</c>
-/// statistics. A string that SQL cannot represent (with a NUL or invalid UTF-8) is written as a cast of its bytes. Data
-/// that cannot be written, such as the entries of a contentless full-text index, is listed in a comment: <c>-- left
-/// out: …</c>. Only an extension's virtual table is written as its shadow tables.
+/// Implicit rowids are included, because full-text indexes and other data refer to them. <c>ANALYZE</c> statistics are
+/// omitted. A string that SQL cannot represent (with a NUL or invalid UTF-8) is written as a cast of its bytes. A
+/// virtual table is recreated by its own statement and filled with ordinary inserts if that reproduces the table.
+/// Otherwise it is written as its shadow tables.
 /// </remarks>
 /// <param name="connection">The database, which must not change during the dump.</param>
 /// <param name="only">The tables and views to dump; all if empty.</param>
@@ -21,12 +20,6 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
 {
     private readonly HashSet<string> _wanted = only.Select(static name => RawText.Key(RawText.From(name)))
         .ToHashSet(StringComparer.Ordinal);
-    private readonly List<string> _omitted = [];
-
-    /// <summary>
-    /// Descriptions of the data that could not be written as SQL. The dump contains them as comments.
-    /// </summary>
-    internal IReadOnlyList<string> Omitted => _omitted;
 
     /// <summary>Returns the first requested name that is neither a table nor a view; null if all exist.</summary>
     /// <exception cref="SqliteException">The database cannot be read.</exception>
@@ -58,16 +51,20 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
             throw new KeyNotFoundException($"no such table: {unknown}");
         }
 
+        List<DumpedTable> wanted = DumpedTable
+            .ParentsFirst(connection, DumpedTable.ReadAll(connection))
+            .FindAll(table => IsWanted(table.Name));
+        ILookup<bool, DumpedTable> virtualTables = wanted
+            .Where(static table => table.Virtual is not null)
+            .ToLookup(CanBeRefilled);
         List<DumpedTable> tables =
         [
-            .. DumpedTable
-                .ParentsFirst(connection, DumpedTable.ReadAll(connection))
-                .Where(table => IsWanted(table.Name))
-                .SelectMany(static table => table.Storage.Append(table)),
+            .. wanted.Where(static table => table.Virtual is null),
+            .. virtualTables[false].SelectMany(static table => table.Storage),
         ];
 
         Text("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n");
-        foreach (DumpedTable table in tables.Where(static table => table.Virtual is null))
+        foreach (DumpedTable table in tables)
         {
             Statement(table.Sql);
             yield return true;
@@ -79,10 +76,9 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         }
 
         WriteSequences(tables);
-        WriteExtensionTables(tables);
+        WriteSchemaRows(virtualTables[false]);
 
-        // Views come before virtual tables, because a full-text index may use one as its content source. An index on a
-        // shadow table must come after its virtual table.
+        // An index on a shadow table must come after the virtual table that creates the shadow table.
         HashSet<string> written = tables
             .Select(static table => RawText.Key(table.Name))
             .ToHashSet(StringComparer.Ordinal);
@@ -96,31 +92,11 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
             yield return true;
         }
 
-        var rebuilt = new List<DumpedTable>();
-        foreach (DumpedTable table in tables.Where(static table => table.Virtual is { IsOfExtension: false }))
+        foreach (DumpedTable table in virtualTables[true])
         {
-            if (GetCreateError(table) is { } reason)
-            {
-                Omit($"{RawText.Readable(table.Name)} {reason}");
-                continue;
-            }
-
             Statement(table.Sql);
             yield return true;
-            if (!table.Virtual!.IsStored)
-            {
-                continue;
-            }
-
-            if (GetFillError(table) is { } emptyReason)
-            {
-                Omit($"{RawText.Readable(table.Name)} {emptyReason}");
-            }
-            else if (table.Virtual.Content is not null)
-            {
-                rebuilt.Add(table);
-            }
-            else
+            if (table.Virtual!.IsStored)
             {
                 using TableRows rows = TableRows.Of(connection, table);
                 foreach (bool _ in rows.Write(output))
@@ -128,11 +104,6 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
                     yield return true;
                 }
             }
-        }
-
-        foreach (DumpedTable table in rebuilt)
-        {
-            Statement(Refill(table, tables));
         }
 
         // Triggers come last, or they would fire for each inserted row.
@@ -187,11 +158,11 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         }
     }
 
-    // As in the sqlite3 shell, the shadow tables are dumped and the definition is inserted into the schema. So neither
-    // writing nor reading the dump needs the extension.
-    private void WriteExtensionTables(List<DumpedTable> tables)
+    // As in the sqlite3 shell, the definition is inserted into the schema, because CREATE would create the shadow
+    // tables again. So neither writing nor reading the dump opens the table, or needs its module.
+    private void WriteSchemaRows(IEnumerable<DumpedTable> tables)
     {
-        foreach (DumpedTable table in tables.Where(static table => table.Virtual is { IsOfExtension: true }))
+        foreach (DumpedTable table in tables)
         {
             string name = TableShape.Literal(table.Name);
             Text(
@@ -213,66 +184,29 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         }
     }
 
-    // A table that SQLite cannot open could not be recreated from the dump either. For example, an FTS4 index may take
-    // its columns from a table that was dropped, or this library may lack the module.
-    private string? GetCreateError(DumpedTable table)
+    // A table may be unreadable because one of its shadow tables was dropped, or because this library lacks its module
+    // or tokenizer. Errors other than plain SQL errors, such as corruption, abort the dump.
+    private bool CanBeRefilled(DumpedTable table)
     {
-        if (table.Virtual!.Content is { Length: > 0 } content && !IsWanted(content))
+        if (!table.Virtual!.IsDefinedByRows)
         {
-            return $"is a full-text index on {RawText.Readable(content)}, which isn't included in this dump";
+            return false;
         }
 
-        return GetQueryError($"SELECT * FROM main.{table.Quoted}", isRun: false) is { } error
-            ? $"can't be opened: {error}"
-            : null;
-    }
-
-    // FTS5 cannot rebuild an index from a virtual table (SQLITE_PREPARE_NO_VTAB), but selecting from the index does
-    // read that table.
-    private string Refill(DumpedTable index, List<DumpedTable> tables)
-    {
-        string content = RawText.Key(index.Virtual!.Content!);
-        if (tables.Exists(table => table.Virtual is null && RawText.Key(table.Name) == content))
-        {
-            return $"INSERT INTO {index.Quoted}({index.Quoted}) VALUES('rebuild')";
-        }
-
-        using TableRows rows = TableRows.Of(connection, index);
-        return $"INSERT INTO {index.Quoted}({rows.Columns}) SELECT {rows.Columns} FROM {index.Quoted}";
-    }
-
-    // A table that the full-text index needs may have been dropped, even one of its own shadow tables.
-    private string? GetFillError(DumpedTable table) =>
-        table.Virtual!.Content?.Length == 0
-            ? "is a contentless full-text index, whose entries can't be written as SQL, so it is empty in this dump"
-        : GetQueryError($"SELECT * FROM main.{table.Quoted} LIMIT 1", isRun: true) is { } error
-            ? $"can't be read, so it is empty in this dump: {error}"
-        : null;
-
-    // Returns the message of a plain SQL error; null if the query works. Other errors, such as corruption, abort the
-    // dump.
-    private string? GetQueryError(string query, bool isRun)
-    {
         try
         {
-            using SqliteStatement statement = RawText.Prepare(connection, query);
-            if (isRun)
+            using SqliteStatement read = RawText.Prepare(connection, $"SELECT * FROM main.{table.Quoted} LIMIT 1");
+            if (table.Virtual.IsStored)
             {
-                statement.StepOrThrow();
+                read.StepOrThrow();
             }
 
-            return null;
+            return true;
         }
         catch (SqliteException exception) when (ResultCode.Primary(exception.Code) == ResultCode.Error)
         {
-            return exception.Message;
+            return false;
         }
-    }
-
-    private void Omit(string description)
-    {
-        _omitted.Add(description);
-        Text($"-- left out: {RawText.From(description.ReplaceLineEndings(" "))}\n");
     }
 
     private static bool HasWord(string sql, ReadOnlySpan<byte> word)

@@ -12,11 +12,7 @@ internal sealed class TableRows : IDisposable
     private readonly string _insert;
     private readonly SqliteStatement _rows;
 
-    private TableRows(string columns, string insert, SqliteStatement rows) =>
-        (Columns, _insert, _rows) = (columns, insert, rows);
-
-    /// <summary>The list of dumped columns, including the rowid if the table has no alias column for it.</summary>
-    internal string Columns { get; }
+    private TableRows(string insert, SqliteStatement rows) => (_insert, _rows) = (insert, rows);
 
     public void Dispose() => _rows.Dispose();
 
@@ -53,7 +49,6 @@ internal sealed class TableRows : IDisposable
             string list = string.Join(',', selected);
             string from = table.Virtual is null ? $"main.{table.Quoted} NOT INDEXED" : $"main.{table.Quoted}";
             return new TableRows(
-                list,
                 $"INSERT INTO {table.Quoted}{(hasAllColumns ? "" : $"({list})")} VALUES(",
                 RawText.Prepare(connection, $"SELECT {list} FROM {from}")
             );

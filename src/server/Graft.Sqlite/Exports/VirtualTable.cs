@@ -33,6 +33,15 @@ internal sealed class VirtualTable
     /// <summary>Whether the module belongs to an extension, which this process may lack.</summary>
     internal bool IsOfExtension => Modules.IsOfExtension(NameText.Fold(_module));
 
+    /// <summary>Whether inserting the table's rows into a new table gives the same query results.</summary>
+    /// <remarks>
+    /// The rows of a contentless index have no text, and an index on a content table may cover other rows or text than
+    /// that table now contains. An <c>uncompress</c> function need not return the original text, and FTS5 returns text
+    /// without its locale.
+    /// </remarks>
+    internal bool IsDefinedByRows =>
+        !IsOfExtension && Content is null && !IsCompressed && _options.GetValueOrDefault("locale", "0") == "0";
+
     private bool IsFullText => _module is "FTS3" or "FTS4" or "FTS5";
 
     /// <summary>Parses the SQL that created a table. Returns null if the table is not virtual.</summary>
@@ -110,7 +119,7 @@ internal sealed class VirtualTable
         string? option = _module switch
         {
             "FTS4" => name,
-            "FTS5" => Array.Find(["content", "contentless_unindexed", "columnsize"], known =>
+            "FTS5" => Array.Find(["content", "contentless_unindexed", "columnsize", "locale"], known =>
                 known.StartsWith(name, StringComparison.OrdinalIgnoreCase)
             ),
             _ => null,

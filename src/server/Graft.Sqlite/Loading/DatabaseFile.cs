@@ -317,12 +317,8 @@ internal sealed class DatabaseFile : IDisposable
 
             return (IReadOnlyList<string>)(
                 isReplaced
-                    ?
-                    [
-                        .. dump.Omitted,
-                        "bytes in the schema that aren't valid UTF-8 (replaced with U+FFFD); row data is unaffected",
-                    ]
-                    : dump.Omitted
+                    ? ["bytes in the schema that aren't valid UTF-8 (replaced with U+FFFD); row data is unaffected"]
+                    : []
             );
         });
     }
@@ -334,7 +330,9 @@ internal sealed class DatabaseFile : IDisposable
     {
         try
         {
-            string rows = table.Storage.Count > 0 ? TableShape.Quoted($"{table.Name}_rowids") : table.Quoted;
+            string rows = table is { Virtual.IsOfExtension: true, Storage.Count: > 0 }
+                ? TableShape.Quoted($"{table.Name}_rowids")
+                : table.Quoted;
             using SqliteStatement count = RawText.Prepare(_connection, $"SELECT count(*) FROM main.{rows}");
             return count.StepOrThrow() ? count.Integer(0) : 0;
         }

@@ -189,12 +189,15 @@ internal sealed class SchemaChanges(UndoDatabase database)
             return "the write dropped or renamed this virtual table, which undo can't restore";
         }
 
-        if (table.Storage.Exists(each => !Exists(After, each.Name) || HasLostRows("*", each.Quoted, After)))
+        if (
+            table.Virtual!.IsOfExtension
+            && table.Storage.Exists(each => !Exists(After, each.Name) || HasLostRows("*", each.Quoted, After))
+        )
         {
             return "the write changed this table of an extension, which undo can't restore";
         }
 
-        if (!table.Virtual!.IsStored)
+        if (!table.Virtual.IsStored)
         {
             return null;
         }
