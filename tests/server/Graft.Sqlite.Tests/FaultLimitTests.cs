@@ -125,10 +125,26 @@ public sealed class FaultLimitTests : IDisposable
         using SqliteConnection loaded = Open();
         using DatabaseFile file = DatabaseFile.Open(_path);
 
-        Assert.All(RuleSets.All.Skip(1), rules => Assert.Null(LoadedDatabase.Refuse(loaded, rules)));
+        Assert.All(RuleSets.All.Take(1..7), rules => Assert.Null(LoadedDatabase.Refuse(loaded, rules)));
         Assert.Null(new CorruptionCheck(Open, new VirtualTime()).Check());
         Assert.Null(IntegrityCheck.Verdict(loaded).Fault);
         Assert.Null(file.FindFault());
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(Unopenable)]
+    public void From_rule_set_8_a_load_refuses_a_value_of_the_wrong_type_past_the_limit(string other)
+    {
+        Make(100, $"UPDATE t SET c = 5 WHERE id = 1000; {other}", isDamaged: false);
+        using SqliteConnection loaded = Open();
+
+        string? before = LoadedDatabase.Refuse(loaded, RuleSets.Seventh);
+        string? now = LoadedDatabase.Refuse(loaded, RuleSets.Eighth);
+
+        Assert.Null(before);
+        Assert.Contains("values of another type (NUMERIC value in ", now, StringComparison.Ordinal);
+        Assert.Null(new CorruptionCheck(Open, new VirtualTime()).Check(RuleSets.Eighth));
     }
 
     [Fact]

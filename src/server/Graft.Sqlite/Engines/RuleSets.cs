@@ -244,6 +244,7 @@ internal static class RuleSets
         AbortsFailedTransactions = true,
         ChecksValuesFirst = true,
         ComparesRequests = true,
+        ChecksAllValueTypes = true,
     };
 
     /// <summary>

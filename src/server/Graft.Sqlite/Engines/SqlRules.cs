@@ -474,6 +474,12 @@ internal sealed record SqlRules
     /// </summary>
     public bool ComparesRequests { get; init; }
 
+    /// <summary>
+    /// A load rejects a value of the wrong type wherever it is. Earlier sets accept one that follows the 100 faults
+    /// after which SQLite stops, if all of those are ignored.
+    /// </summary>
+    public bool ChecksAllValueTypes { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

@@ -175,7 +175,8 @@ internal static class IntegrityCheck
             computesAll: false,
             continues: rules?.ChecksPastIgnoredFaults ?? true,
             maxFaults,
-            ignores
+            ignores,
+            checksAllTypes: rules?.ChecksAllValueTypes == true
         );
         return
             imported is not null
@@ -194,11 +195,13 @@ internal static class IntegrityCheck
         bool computesAll,
         bool continues,
         int maxFaults,
-        Predicate<string>? ignores = null
+        Predicate<string>? ignores = null,
+        bool checksAllTypes = false
     )
     {
-        // Stored data may have values of the wrong type where rule sets 1 to 6 didn't look, so those stay acceptable.
-        Predicate<string> ignoresLater = fault => IsTypeFault(fault) || ignores?.Invoke(fault) == true;
+        // Rule set 7 accepts values of the wrong type where rule sets 1 to 6 didn't look.
+        Predicate<string> ignoresLater = fault =>
+            (!checksAllTypes && IsTypeFault(fault)) || ignores?.Invoke(fault) == true;
         connection.Execute("PRAGMA ignore_check_constraints=ON");
         try
         {

@@ -15,6 +15,9 @@ internal sealed class DatabaseFile : IDisposable
 {
     private const int ChunkBytes = 64 * 1024;
 
+    // A database that an earlier rule set loaded may contain values of the wrong type. Its backups must keep working.
+    private static readonly SqlRules BackupRules = RuleSets.Newest with { ChecksAllValueTypes = false };
+
     private readonly SqliteConnection _connection;
 
     private DatabaseFile(SqliteConnection connection) => _connection = connection;
@@ -175,14 +178,14 @@ internal sealed class DatabaseFile : IDisposable
     /// <param name="undecided">The first fault, if it concerns an index and a collation may be missing.</param>
     internal CheckResult Check(bool? lacksCollation, out string? undecided)
     {
-        CheckResult full = Wrap(() => IntegrityCheck.Verdict(_connection, "integrity_check", RuleSets.Newest));
+        CheckResult full = Wrap(() => IntegrityCheck.Verdict(_connection, "integrity_check", BackupRules));
         undecided = full.Fault is { } fault && lacksCollation != false && IndexRepair.IsOfIndex(fault) ? fault : null;
         if (undecided is null)
         {
             return full;
         }
 
-        CheckResult quick = Wrap(() => IntegrityCheck.Verdict(_connection, "quick_check", RuleSets.Newest));
+        CheckResult quick = Wrap(() => IntegrityCheck.Verdict(_connection, "quick_check", BackupRules));
         return quick.Fault is null && lacksCollation is null
             ? Wrap(() => IntegrityCheck.VerdictExceptCollated(_connection))
             : quick;
