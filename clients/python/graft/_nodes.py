@@ -20,6 +20,14 @@ _NODE_HEADER = "x-rqlite-version"
 # For this many seconds, the search for the leader skips a host that has failed or that isn't the leader.
 _SKIP_SECONDS = 30.0
 
+_RENEW = "renew the node's certificate, for example with 'graft init DIRECTORY --cert HOSTS --force'"
+
+# Verification errors that no option of the client can fix, by their codes in OpenSSL's x509_vfy.h.
+_CERTIFICATE_ADVICE = {
+    10: _RENEW,  # X509_V_ERR_CERT_HAS_EXPIRED
+    85: f"Python 3.13 and later require this extension; {_RENEW}",  # X509_V_ERR_MISSING_AUTHORITY_KEY_IDENTIFIER
+}
+
 # Forked workers would share the state of the module's generator, and retry in step.
 _random = random.SystemRandom()
 
@@ -125,7 +133,10 @@ class Nodes:
             return NodeConnection(self._host, self._target.tls)
         except NetworkError as error:
             if isinstance(cause := error.__cause__, ssl.SSLCertVerificationError):
-                advice = "pass the cluster's CA certificate as ca, and use a host name from the node's certificate"
+                advice = _CERTIFICATE_ADVICE.get(
+                    cause.verify_code,
+                    "pass the cluster's CA certificate as ca, and use a host name from the node's certificate",
+                )
                 raise NodeError(f"{self._host}: {cause.verify_message}; {advice}", is_temporary=False) from error
             advice = "; check that the node uses TLS" if isinstance(cause, ssl.SSLError) else ""
             # A wrong address shouldn't keep connect() waiting.

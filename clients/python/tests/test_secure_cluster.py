@@ -4,11 +4,13 @@ import os
 import re
 import shutil
 import sqlite3
+import ssl
 import sys
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 from urllib.parse import quote
 
 import pytest
@@ -82,6 +84,32 @@ def test_an_account_with_table_permissions_is_told_to_turn_foreign_keys_on(secur
 def test_a_connection_needs_a_trusted_certificate_and_credentials(secure: SecureNode, url: str, message: str) -> None:
     with pytest.raises(sqlite3.DatabaseError, match=message):
         graft.connect(url.format(token=secure.token, port=secure.host.split(":")[1], ca=secure.ca))
+
+
+def test_a_certificate_that_strict_verification_rejects_is_to_be_renewed(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    create_default_context = ssl.create_default_context
+
+    def create_strict_context(**options: Any) -> ssl.SSLContext:
+        context = create_default_context(**options)
+        context.verify_flags |= ssl.VERIFY_X509_STRICT  # The default from Python 3.13 on.
+        return context
+
+    monkeypatch.setattr(ssl, "create_default_context", create_strict_context)
+    extensions = "subjectAltName=IP:127.0.0.1\nauthorityKeyIdentifier=none\nsubjectKeyIdentifier=none\n"
+    (tmp_path / "extensions").write_text(extensions, "utf-8")
+    with Cluster(tmp_path) as cluster:
+        cluster.command("init", "--cert", "127.0.0.1")
+        for command in (
+            "req -new -key node-key.pem -subj /CN=127.0.0.1 -out request",
+            "x509 -req -in request -CA ca.pem -CAkey ca-key.pem -extfile extensions -out node.pem",
+        ):
+            run("openssl", *command.split(), cwd=tmp_path)
+        cluster.add_nodes(1)
+
+        with pytest.raises(sqlite3.DatabaseError, match="renew the node's certificate"):
+            graft.connect(f"graft://{cluster.hosts[0]}", ca=tmp_path / "ca.pem")
 
 
 def create_git_url(directory: Path) -> str:
