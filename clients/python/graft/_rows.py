@@ -39,7 +39,7 @@ class RowReader:
         if value is None or (converter is None and not isinstance(value, str | bytearray)):
             return value
 
-        data = bytes(value) if isinstance(value, bytes | bytearray) else str(value).encode()
+        data = _to_bytes(value)
         if converter is not None:
             return converter(data) if data else None
         if text_factory is not str:
@@ -49,6 +49,14 @@ class RowReader:
                 f"Could not decode to UTF-8 column '{self._names[column]}' with text '{data.decode(errors='replace')}'"
             )
         return value
+
+
+def _to_bytes(value: str | float | bytes | bytearray) -> bytes:
+    if isinstance(value, float):
+        # SQLite formats floats unlike Python, and its number of digits depends on its version.
+        with closing(sqlite3.connect(":memory:")) as local:
+            value = str(local.execute("SELECT CAST(? AS TEXT)", [value]).fetchone()[0])
+    return bytes(value) if isinstance(value, bytes | bytearray) else str(value).encode()
 
 
 def _find_converter(column: Json, detect_types: int) -> Callable[[bytes], Any] | None:

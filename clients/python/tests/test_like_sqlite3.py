@@ -186,6 +186,7 @@ SCRIPTS = {
         "setattr(c, 'row_factory', None)",
         "c.execute('INSERT INTO typed VALUES (?, 1.5), (NULL, 2)', [datetime.date(2024, 2, 29)])",
         """SELECT day, amount, 3 AS "three [money]", '' AS "empty [money]", 4 AS "four [other]" FROM typed""",
+        """SELECT column1 AS "x [text]" FROM (VALUES (1e14), (1e16), (1e-7), (0.1 + 0.2), (9e999), (-9e999))""",
         "(lambda r: (r.fetchone(), r.fetchmany(), r.fetchmany(2), r.fetchall(), r.fetchone()))"
         "(c.execute('VALUES (1), (2), (3), (4), (5)'))",
     ],
@@ -219,6 +220,7 @@ def observe(connection: Any, call: str) -> object:
 @pytest.mark.parametrize("script", SCRIPTS)
 def test_calls_have_the_same_effects(script: str, url: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sqlite3.converters, "MONEY", lambda text: decimal.Decimal(text.decode()))
+    monkeypatch.setitem(sqlite3.converters, "TEXT", bytes)
     adapters: Any = sqlite3.adapters
     monkeypatch.setitem(adapters, (datetime.date, sqlite3.PrepareProtocol), datetime.date.isoformat)
     types = sqlite3.PARSE_DECLTYPES | sqlite3.PARSE_COLNAMES if script == "factories" else 0
