@@ -64,6 +64,7 @@ public sealed class PackageTests : IDisposable
         Use("deb");
         Type("dpkg-deb -x \"$deb\" . && dpkg-deb -e \"$deb\" control");
         Type("dpkg-deb --field \"$deb\" Package Architecture", "Package: graft\nArchitecture: amd64\n");
+        Type("dpkg-deb --field \"$deb\" Recommends", "ca-certificates\n");
         Type("usr/bin/graft --version", "graft version 0.7.0 (commit 0123456789ab)\n");
         Type("test -s lib/systemd/system/graft.service -a -s usr/lib/graft/bin/libe_sqlite3.so");
         Type(
