@@ -26,11 +26,11 @@ jobs:
       # A job's condition can't read secrets.
       publishes: ${{ secrets.NUGET_API_KEY != '' }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The release check looks up the commits of its results.
           fetch-depth: 0
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/setup-dotnet@v6
         with:
           global-json-file: global.json
       - name: Check the tag
@@ -44,7 +44,7 @@ jobs:
       # The image is built from the system's packages.
       - run: sudo apt-get update
       - run: ./package release
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: artifacts/release
@@ -58,11 +58,11 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: release
       - run: sha256sum --check SHA256SUMS
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 11.0.x
       # Also pushes the symbols. Skipping duplicates lets a maintainer rerun the job after a partial upload.
