@@ -48,11 +48,19 @@ internal static class GraftProgram
 
         async Task<int> ReportAsync(Failure failure)
         {
-            await (
-                Invocation.WantsJson(parsed, globals, terminal)
-                    ? terminal.PrintErrorAsync(FailureText.ForScripts(failure))
-                    : globals.Fit(parsed, terminal).ReportFailureAsync(failure)
-            );
+            try
+            {
+                await (
+                    Invocation.WantsJson(parsed, globals, terminal)
+                        ? terminal.PrintErrorAsync(FailureText.ForScripts(failure))
+                        : globals.Fit(parsed, terminal).ReportFailureAsync(failure)
+                );
+            }
+            catch (IOException)
+            {
+                // The terminal was closed. The exit code still reports the failure.
+            }
+
             return (int)failure.Code;
         }
     }
@@ -69,7 +77,7 @@ internal static class GraftProgram
         return new Invocation(Parse(typed, globals, terminal), globals, terminal);
     }
 
-    /// <summary>Returns how long a command may run after SIGINT or SIGTERM, or null if it handles them.</summary>
+    /// <summary>Returns how long a command may run after a signal, or null if it handles signals itself.</summary>
     /// <exception cref="FailureException">An option has an invalid value.</exception>
     internal static TimeSpan? FindTerminationTimeout(ParseResult parsed, Terminal terminal) =>
         parsed.CommandResult.Command.Name switch
@@ -93,16 +101,22 @@ internal static class GraftProgram
             .Build(globals, terminal, typed is [var first, ..] ? first : null)
             .Parse([.. typed], new ParserConfiguration { ResponseFileTokenReplacer = null });
 
-    private static Task<int> InvokeAsync(ParseResult parsed, IReadOnlyList<string> typed, Terminal terminal) =>
-        (WordFlags.Of(typed, parsed) ?? ParseFailure.Of(typed, parsed)) is { } failure
-            ? throw new FailureException(failure)
-            : parsed.InvokeAsync(
-                new InvocationConfiguration
-                {
-                    Output = terminal.Out,
-                    Error = terminal.Error,
-                    EnableDefaultExceptionHandler = false,
-                    ProcessTerminationTimeout = FindTerminationTimeout(parsed, terminal),
-                }
-            );
+    private static Task<int> InvokeAsync(ParseResult parsed, IReadOnlyList<string> typed, Terminal terminal)
+    {
+        if ((WordFlags.Of(typed, parsed) ?? ParseFailure.Of(typed, parsed)) is { } failure)
+        {
+            throw new FailureException(failure);
+        }
+
+        var configuration = new InvocationConfiguration
+        {
+            Output = terminal.Out,
+            Error = terminal.Error,
+            EnableDefaultExceptionHandler = false,
+            ProcessTerminationTimeout = FindTerminationTimeout(parsed, terminal),
+        };
+        return configuration.ProcessTerminationTimeout is { } timeout
+            ? HangupSignal.RunAsync(hangup => parsed.InvokeAsync(configuration, hangup), timeout)
+            : parsed.InvokeAsync(configuration);
+    }
 }

@@ -7,6 +7,7 @@ internal sealed class ScratchDirectory : IDisposable
 
     private readonly string _path;
     private readonly ScratchLease? _lease;
+    private readonly ExitCleanup _cleanup;
     private bool _isDisposed;
 
     /// <summary>Creates the directory in the system's temp directory, and removes the leftovers there.</summary>
@@ -17,6 +18,7 @@ internal sealed class ScratchDirectory : IDisposable
         {
             _lease = new ScratchLease();
             _path = _lease.Contents;
+            _cleanup = new ExitCleanup(Dispose);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
@@ -45,6 +47,7 @@ internal sealed class ScratchDirectory : IDisposable
             _ = OperatingSystem.IsWindows()
                 ? Directory.CreateDirectory(_path)
                 : Directory.CreateDirectory(_path, OwnerOnly);
+            _cleanup = new ExitCleanup(Dispose);
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
         {
@@ -62,6 +65,7 @@ internal sealed class ScratchDirectory : IDisposable
         }
 
         _isDisposed = true;
+        using (_cleanup)
         using (_lease)
         {
             Directory.Delete(_path, recursive: true);

@@ -15,6 +15,10 @@ internal sealed class VerbBuilder(Globals globals, Terminal terminal)
                 {
                     return await OlderSeeds.ExplainFailureAsync(invocation, run, cancellation);
                 }
+                catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
+                {
+                    throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted"));
+                }
                 catch (FailureException failed)
                     when (invocation.SpecifiedDatabase is { } name && GroupNames.IsValid(name))
                 {
