@@ -478,6 +478,26 @@ public sealed class VitalsTests
         Assert.StartsWith(reason, Assert.Single(found).Reason, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(72, false, "database shop has not been backed up for 3 d")]
+    [InlineData(5, true, "database shop has never been backed up; the last backup omitted it")]
+    [InlineData(5, false, "last backup 5 h ago")]
+    [InlineData(1, true, "last backup 3 h ago, before database shop was created")]
+    public void The_backup_check_covers_every_database(int hours, bool isUnsaved, string reason)
+    {
+        long ticks = TimeSpan.FromHours(hours).Ticks;
+        NodeVitals vitals = BackupRules.OldestDatabase.Set(Well with { BackupAt = Noon.AddHours(-3) }, "shop");
+        vitals = BackupRules.OldestTicks.Set(vitals, ticks);
+        vitals = isUnsaved
+            ? BackupRules.UnsavedTicks.Set(BackupRules.UnsavedDatabase.Set(vitals, "shop"), ticks)
+            : vitals;
+
+        Condition found = Assert.Single(BackupRules.Rules.Evaluate(SampleHealth.Facts("ann bob", vitals, vitals)));
+
+        Assert.Equal(reason, found.Reason);
+        Assert.Equal(reason.StartsWith("last", StringComparison.Ordinal), found.State == ConditionState.Ok);
+    }
+
     private static string Look(TimeSpan? backupAge, params NodeVitals[] nodes)
     {
         ClusterFacts facts = SampleHealth.Facts("ann bob", nodes);

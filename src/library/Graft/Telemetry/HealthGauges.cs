@@ -42,7 +42,7 @@ internal sealed class HealthGauges
                 "graft.backup.age",
                 BackupAge,
                 "s",
-                "Age of the newest backup that a reachable member has recorded. Absent if there is none."
+                "Age of the last backup of the least recently saved database. Absent if there is no backup."
             ),
         ];
 

@@ -14,10 +14,13 @@ namespace Graft.Run;
 internal sealed class ProgramData(ProgramOptions options, PageStateMachine machine, Func<GraftGroup?> group)
     : IApplicationData
 {
+    // The copies count as a backup from the time of the last one, so an old copy would make that time untrue.
+    private static readonly TimeSpan CopyAgeMax = TimeSpan.FromDays(1);
+
     private readonly Lock _gate = new();
 
-    // The databases that have been copied since the last complete backup of all databases.
-    private readonly HashSet<string> _copied = new(StringComparer.Ordinal);
+    // When each database was copied, if it was since the last complete backup of all databases.
+    private readonly Dictionary<string, DateTimeOffset> _copied = new(StringComparer.Ordinal);
 
     public GroupId GroupId { get; init; }
 
@@ -86,7 +89,7 @@ internal sealed class ProgramData(ProgramOptions options, PageStateMachine machi
         await Task.Run(() => Copy(path, file, cancellationToken), cancellationToken);
         file.Position = 0;
         await file.CopyToAsync(target, cancellationToken);
-        return isBackup && CompletesBackup(path);
+        return isBackup && CompletesBackup(path, TimeProvider.System.GetUtcNow());
     }
 
     /// <summary>
@@ -106,7 +109,7 @@ internal sealed class ProgramData(ProgramOptions options, PageStateMachine machi
     /// Records that a database was copied. Returns true if this copy completes a backup of all of the application's
     /// data, which is never the case if the application also has replicated directories.
     /// </summary>
-    internal bool CompletesBackup(string name)
+    internal bool CompletesBackup(string name, DateTimeOffset now)
     {
         if (options.Roots.Count > 0)
         {
@@ -115,8 +118,10 @@ internal sealed class ProgramData(ProgramOptions options, PageStateMachine machi
 
         lock (_gate)
         {
-            _copied.Add(name);
-            bool isComplete = options.Databases.All(database => _copied.Contains(database.Name));
+            _copied[name] = now;
+            bool isComplete = options.Databases.All(database =>
+                _copied.TryGetValue(database.Name, out DateTimeOffset at) && now - at <= CopyAgeMax
+            );
             if (isComplete)
             {
                 _copied.Clear();

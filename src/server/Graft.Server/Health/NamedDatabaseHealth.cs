@@ -53,6 +53,12 @@ internal sealed class NamedDatabaseHealth(ClusterView cluster, TimeProvider time
             vitals = BackupRules.OldestTicks.Set(vitals, TimeWithoutBackup(oldest).Ticks);
         }
 
+        if (open.Where(each => BackupsOf(each).At is null).MaxBy(TimeWithoutBackup) is { } unsaved)
+        {
+            vitals = BackupRules.UnsavedDatabase.Set(vitals, unsaved.Name);
+            vitals = BackupRules.UnsavedTicks.Set(vitals, TimeWithoutBackup(unsaved).Ticks);
+        }
+
         string extensions = string.Join(
             ',',
             open.SelectMany(static each => each.Machine.Extensions.Enabled.Labels).Distinct(StringComparer.Ordinal)

@@ -5,9 +5,10 @@ namespace Graft.Run.Tests;
 public sealed class ProgramBackupTests
 {
     [Theory]
-    [InlineData(false, "- - complete - complete")]
-    [InlineData(true, "- - - - -")]
-    public async Task A_backup_counts_only_when_all_data_has_been_copied(bool hasFiles, string expected)
+    [InlineData(false, 1, "- - complete - complete")]
+    [InlineData(false, 25, "- - - - -")]
+    [InlineData(true, 1, "- - - - -")]
+    public async Task A_backup_counts_only_when_all_data_has_been_copied(bool hasFiles, int hoursApart, string expected)
     {
         await using var machine = new PageStateMachine(new PageOptions { Directory = "" }, TimeProvider.System);
         var data = new ProgramData(
@@ -26,6 +27,10 @@ public sealed class ProgramBackupTests
 
         string[] copied = ["a.db", "a.db", "b.db", "b.db", "a.db"];
 
-        Assert.Equal(expected, string.Join(' ', copied.Select(name => data.CompletesBackup(name) ? "complete" : "-")));
+        IEnumerable<bool> results = copied.Select(
+            (name, i) => data.CompletesBackup(name, DateTimeOffset.UnixEpoch.AddHours(i * hoursApart))
+        );
+
+        Assert.Equal(expected, string.Join(' ', results.Select(static each => each ? "complete" : "-")));
     }
 }

@@ -183,9 +183,10 @@ public sealed class DatabaseOperationsTests
             static each => BackupRules.OldestDatabase.Text(each.Reports[0].Vitals) == "blog"
         );
         Assert.Null(sample.Reports[0].Vitals!.BackupAt);
+        Assert.Equal("blog", BackupRules.UnsavedDatabase.Text(sample.Reports[0].Vitals));
         Assert.Contains(
             HealthReport.Evaluate(sample.Health.Facts with { BackupAgeMax = TimeSpan.MinValue }).Conditions,
-            static each => each.Command.Contains("--database blog", StringComparison.Ordinal)
+            static each => each.Reason.StartsWith("database blog has not", StringComparison.Ordinal)
         );
     }
 
