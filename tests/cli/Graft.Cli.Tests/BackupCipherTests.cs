@@ -31,6 +31,33 @@ public sealed class BackupCipherTests
         Assert.NotEqual(file[Header..], Encrypt(data)[Header..]);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3000)]
+    public void A_manifest_precedes_the_data_and_may_span_chunks(int databases)
+    {
+        SavedDatabase[] manifest =
+        [
+            .. Enumerable
+                .Range(1, databases)
+                .Select(static i => new SavedDatabase($"d{i}", new(ulong.MaxValue), new((ulong)i))),
+        ];
+        byte[] data = DataOf(Chunk + 5);
+        using var file = new MemoryStream();
+        using var read = new MemoryStream();
+
+        using (var stream = new EncryptingStream(file, Key, BackupContent.File, manifest))
+        {
+            stream.Write(data);
+            stream.Complete();
+        }
+
+        file.Position = 0;
+        Assert.Equal(manifest, BackupInput.Decrypt("file", file, read, [Key], CancellationToken.None).Manifest);
+        Assert.Equal(data, read.ToArray());
+        Assert.Equal(2, file.ToArray()[8]);
+    }
+
     [Fact]
     public void Every_change_of_a_file_is_refused()
     {

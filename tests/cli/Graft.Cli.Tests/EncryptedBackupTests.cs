@@ -61,7 +61,7 @@ public sealed class EncryptedBackupTests : IDisposable
         File.Move(first, Saved);
         byte[] whole = await File.ReadAllBytesAsync(Saved, Token);
         await RunAsync(0, "command", Change, "--database", "shop");
-        string[] restore = ["restore", Saved, "--database", "shop", "--yes", "--encrypt", "--safety-copy", Safety];
+        string[] restore = ["restore", Saved, "--database", "shop", "--yes", "--safety-copy", Safety];
 
         await RefuseAsync(NewKey, whole, "not in the key file");
         await RefuseAsync(OldKey, whole[..^1], "truncated or was changed");
@@ -90,14 +90,36 @@ public sealed class EncryptedBackupTests : IDisposable
     }
 
     [Fact]
-    public async Task A_key_alone_encrypts_nothing_and_every_reader_of_dumps_decrypts()
+    public async Task A_dump_is_encrypted_into_a_file_and_needs_a_flag_for_a_pipe()
     {
         await using GraftServer server = await StartAsync("node");
         await RunAsync(0, "command", Table);
-        await RunAsync(0, "backup", _scratch.PathOf("plain.db"));
-        await RunAsync(0, "backup", _scratch.PathOf("backup.enc"), "--encrypt");
+        var file = new TestTerminal { IsOutputFile = true };
+
+        await file.ExpectAsync(0, "dump", "--archive-key", KeyFile, "-c", $"{_address}");
+        TestTerminal pipe = await RunAsync(FailureCode.Usage, "dump");
+
+        Assert.True(file.Bytes.AsSpan().StartsWith(BackupCipher.Magic));
+        Assert.Empty(file.Out + pipe.Out);
+        Assert.Contains("--encrypt or --no-encrypt", pipe.Talk, StringComparison.Ordinal);
+        await RunAsync(FailureCode.Usage, "dump", "--encrypt", "--no-encrypt");
+        Assert.DoesNotContain(
+            "confidential",
+            (await RunAsync(FailureCode.Usage, "sql", ".dump")).Out,
+            StringComparison.Ordinal
+        );
+        Assert.Contains("confidential", (await RunAsync(0, "sql", ".dump --no-encrypt")).Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_key_alone_encrypts_a_backup_and_every_reader_of_dumps_decrypts()
+    {
+        await using GraftServer server = await StartAsync("node");
+        await RunAsync(0, "command", Table);
+        await RunAsync(0, "backup", _scratch.PathOf("plain.db"), "--no-encrypt");
+        await RunAsync(0, "backup", _scratch.PathOf("backup.enc"));
         await RunAsync(0, "decrypt", _scratch.PathOf("backup.enc"), _scratch.PathOf("decrypted.db"));
-        string plain = (await RunAsync(0, "dump")).Out;
+        string plain = (await RunAsync(0, "dump", "--no-encrypt")).Out;
 
         await File.WriteAllBytesAsync(Saved, (await RunAsync(0, "dump", "--encrypt")).Bytes, Token);
 
@@ -220,7 +242,6 @@ public sealed class EncryptedBackupTests : IDisposable
                 "restore",
                 Saved,
                 "--yes",
-                "--encrypt",
                 "--safety-copy",
                 Safety,
                 .. selector.Split(' ', StringSplitOptions.RemoveEmptyEntries),

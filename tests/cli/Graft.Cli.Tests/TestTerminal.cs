@@ -22,6 +22,8 @@ internal sealed partial class TestTerminal
 
     internal string Input { get; init; } = "";
 
+    internal bool IsOutputFile { get; init; }
+
     internal Dictionary<string, string> Variables { get; } = [];
 
     internal Terminal Terminal =>
@@ -30,6 +32,7 @@ internal sealed partial class TestTerminal
             In = new StringReader(Input),
             Out = new StringWriter(_out) { NewLine = "\n" },
             BinaryOut = BinaryOut,
+            IsOutputFile = () => IsOutputFile,
             Error = new StringWriter(_error) { NewLine = "\n" },
             Variable = ValueOf,
             Time = Time,

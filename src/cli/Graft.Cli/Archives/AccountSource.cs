@@ -1,9 +1,12 @@
 namespace Graft.Cli;
 
-/// <summary>The archived state from which a restore takes the users and tokens.</summary>
+/// <summary>Which users and tokens a restore brings back.</summary>
 internal enum AccountSource
 {
     Newest,
     RestorePoint,
     None,
+
+    /// <summary>Those of a backup file, which replace the target's own.</summary>
+    Replace,
 }

@@ -96,7 +96,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
     /// <summary>Restores all databases to the directory given by <c>--to</c> and prints the result.</summary>
     internal async Task WriteAllAsync(Invocation run, CancellationToken cancellation)
     {
-        using var directory = new DatabaseDirectory(run, request.Destination!);
+        using var directory = new DatabaseDirectory(run, request.Destination!, isPlain: true);
         using OpenArchive open = Open(run);
         foreach (RestoreItem item in await ReadAllAsync(run, open, null, directory.PathOf, cancellation))
         {

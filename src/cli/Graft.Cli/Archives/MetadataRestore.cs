@@ -16,11 +16,12 @@ internal sealed class MetadataRestore
     private const string Settings = "settings";
     private const string Webhooks = "webhooks";
     private const string NoneArchived = "the archived cluster had none";
-    private const string NoneSaved = "a backup has none";
+    private const string NoneSaved = "the backup has none";
 
     private readonly List<SettingValue> _settings = [];
     private readonly List<Webhook> _webhooks = [];
     private (AccountList List, string Marker)? _accounts;
+    private bool _replacesAccounts;
 
     private MetadataRestore() { }
 
@@ -36,16 +37,32 @@ internal sealed class MetadataRestore
     internal static MetadataRestore OfBackup() => Nothing(NoneSaved);
 
     /// <summary>The plan for a database in the output of <c>graft backup --all</c>.</summary>
-    internal static MetadataRestore OfDirectory(SavedSettings saved, RestoreTarget target)
+    internal static MetadataRestore OfBackup(
+        SavedSettings settings,
+        SavedDatabase? saved,
+        RestoreTarget target,
+        AccountSource choice
+    )
     {
-        if (saved.Keys.IsEmpty)
+        var plan = new MetadataRestore();
+        if (saved is { Accounts: { } list } && (!list.Accounts.IsEmpty || choice == AccountSource.Replace))
         {
-            return OfBackup();
+            plan.PlanSavedAccounts(list, target.OriginOf(saved.Cluster, saved.Group), target, choice);
+        }
+        else
+        {
+            plan.Report.Omit(Accounts, NoneSaved);
         }
 
-        var plan = new MetadataRestore();
-        plan.Report.Omit(Accounts, NoneSaved);
-        plan.PlanSettings(saved.Values, target, target.IsNew || target.IsCreated, saved.Keys.Contains);
+        if (settings.Keys.IsEmpty)
+        {
+            plan.Report.Omit(Settings, NoneSaved);
+        }
+        else
+        {
+            plan.PlanSettings(settings.Values, target, target.IsNew || target.IsCreated, settings.Keys.Contains);
+        }
+
         plan.Report.Omit(Webhooks, NoneSaved);
         return plan;
     }
@@ -66,9 +83,7 @@ internal sealed class MetadataRestore
     )
     {
         var plan = new MetadataRestore();
-        AccountList list = archived.Accounts;
-        list = list with { Accounts = list.Accounts.RemoveRange(RestoreTarget.MarkersIn(list)) };
-        list = GroupNames.IsAssigned(target.Group) ? plan.WithoutAdministrators(list) : list;
+        AccountList list = plan.SelectAccounts(archived.Accounts, target);
         if ((list.Accounts.IsEmpty ? NoneArchived : target.WhyNoAccounts(source, choice)) is { } reason)
         {
             plan.Report.Omit(Accounts, reason);
@@ -76,10 +91,7 @@ internal sealed class MetadataRestore
         else
         {
             plan._accounts = (list, RestoreTarget.MarkerOf(source, target.Time));
-            plan.Report.Include(
-                Accounts,
-                $"{Words.Count(list.Accounts.Count, "user")}, {Words.Count(list.Tokens.Count, "token")}"
-            );
+            plan.Report.Include(Accounts, Describe(list));
         }
 
         bool isNew = (target.IsNew || target.IsCreated) && source != target.Cluster;
@@ -162,7 +174,7 @@ internal sealed class MetadataRestore
         {
             AccountList present = await AccountEdit.ListAsync(connection, cancellation);
             ulong revision = present.Revision;
-            foreach (AccountChange change in ListChanges(archived, present))
+            foreach (AccountChange change in ListChanges(archived, present, _replacesAccounts))
             {
                 byte[] command = SqlWire.Encode(change with { Expected = revision });
                 revision = await ClusterSettingCalls.WriteAsync(connection, command, cancellation);
@@ -182,8 +194,23 @@ internal sealed class MetadataRestore
         }
     }
 
-    private static IEnumerable<AccountChange> ListChanges(AccountList archived, AccountList present)
+    private static string Describe(AccountList list) =>
+        $"{Words.Count(list.Accounts.Count, "user")}, {Words.Count(list.Tokens.Count, "token")}";
+
+    private static IEnumerable<AccountChange> ListChanges(AccountList archived, AccountList present, bool replaces)
     {
+        string[] markers = RestoreTarget.MarkersIn(present);
+        if (replaces)
+        {
+            // This removes the tokens too. An update of a user could not remove a password.
+            foreach (string name in present.Accounts.Keys.Except(markers, StringComparer.Ordinal))
+            {
+                yield return new AccountChange.Remove(0, name);
+            }
+
+            present = AccountList.Empty;
+        }
+
         foreach (Account account in archived.Accounts.Values.Where(each => !present.Accounts.ContainsKey(each.Name)))
         {
             yield return new AccountChange.Put(0, account.Name, account.Rights, account.Password);
@@ -194,7 +221,7 @@ internal sealed class MetadataRestore
             yield return new AccountChange.AddToken(0, token);
         }
 
-        foreach (string marker in RestoreTarget.MarkersIn(present))
+        foreach (string marker in markers)
         {
             yield return new AccountChange.Remove(0, marker);
         }
@@ -224,6 +251,36 @@ internal sealed class MetadataRestore
                     && list.MissingFrom(ExtensionFacts.Loaded.Text(target.Leader)).Length > 0;
                 yield return (value, lacksExtension ? null : current);
             }
+        }
+    }
+
+    private AccountList SelectAccounts(AccountList list, RestoreTarget target)
+    {
+        list = list with { Accounts = list.Accounts.RemoveRange(RestoreTarget.MarkersIn(list)) };
+        return GroupNames.IsAssigned(target.Group) ? WithoutAdministrators(list) : list;
+    }
+
+    private void PlanSavedAccounts(AccountList saved, ClusterId source, RestoreTarget target, AccountSource choice)
+    {
+        string? reason = target.WhyNoAccounts(source, choice);
+        if (reason is null)
+        {
+            AccountList list = SelectAccounts(saved, target);
+            _accounts = (list, RestoreTarget.MarkerOf(source, target.Time));
+            _replacesAccounts = choice == AccountSource.Replace;
+            Report.IncludeWithWarning(
+                Accounts,
+                $"{Describe(list)}{(_replacesAccounts ? ", replacing the current ones" : "")}; "
+                    + "tokens that were revoked since the backup work again"
+            );
+        }
+        else if (choice == AccountSource.None || source == target.Cluster)
+        {
+            Report.Omit(Accounts, reason);
+        }
+        else
+        {
+            Report.Warn(Accounts, reason == RestoreTarget.KeepsOwn ? $"{reason} without --accounts replace" : reason);
         }
     }
 

@@ -27,6 +27,11 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     /// <summary>The settings in a backup directory.</summary>
     internal SavedSettings Settings { get; init; } = SavedSettings.None;
 
+    /// <summary>The origin and the accounts that an encrypted backup has recorded.</summary>
+    internal SavedDatabase? Saved { get; private init; }
+
+    private AccountSource Accounts { get; init; }
+
     internal bool IsDefault => DatabaseNames.IsDefault(Name);
 
     internal long Bytes => new FileInfo(Path).Length;
@@ -52,19 +57,50 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
         };
     }
 
+    /// <summary>Reads the databases that a request selects in a backup. The default database comes last.</summary>
+    /// <exception cref="FailureException">The backup is incomplete or unreadable.</exception>
+    internal static List<RestoreItem> ReadBackup(Invocation run, RestoreRequest request)
+    {
+        if (request.Kind == RestoreSource.File)
+        {
+            return [new(request.NewName!, request.Path, HashOfFile(request.Path)) { Saved = request.Origin }];
+        }
+
+        (string directory, string? only) =
+            request.Kind == RestoreSource.BundledDatabase
+                ? (
+                    System.IO.Path.GetDirectoryName(request.Path)!,
+                    System.IO.Path.GetFileNameWithoutExtension(request.Path)
+                )
+                : (request.Path, null);
+        return ReadDirectory(directory, run.SqliteLibrary, run.Warn, only)
+            .ConvertAll(item =>
+                item with
+                {
+                    Saved = request.Manifest.FirstOrDefault(each => each.Name == item.Name),
+                    Accounts = request.Accounts,
+                }
+            );
+    }
+
     /// <summary>Reads and verifies the output of <c>graft backup --all</c>. The default database comes last.</summary>
     /// <exception cref="FailureException">The directory is incomplete, or a database is unusable.</exception>
-    internal static List<RestoreItem> ReadDirectory(string directory, string? library, Action<string>? warn = null)
+    internal static List<RestoreItem> ReadDirectory(
+        string directory,
+        string? library,
+        Action<string>? warn = null,
+        string? only = null
+    )
     {
         List<RestoreItem> items = [];
         try
         {
-            Dictionary<string, long> limits = DatabaseDirectory.ReadLimits(directory);
+            Dictionary<string, long> limits = DatabaseDirectory.ReadLimits(directory, only);
             Dictionary<string, string> hashes = DatabaseDirectory.ReadHashes(directory);
             Dictionary<string, SavedSettings> settings = DatabaseDirectory.ReadSettings(directory, warn);
             foreach (
                 string path in Directory
-                    .GetFiles(directory, $"*{DatabaseDirectory.Extension}")
+                    .GetFiles(directory, $"{only ?? "*"}{DatabaseDirectory.Extension}")
                     .Order(StringComparer.Ordinal)
             )
             {
@@ -84,7 +120,7 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
                 settings.Remove(name);
             }
 
-            foreach (string unused in settings.Keys)
+            foreach (string unused in settings.Keys.Where(_ => only is null))
             {
                 warn?.Invoke(
                     $"warning: ignoring the lines for {unused} in {DatabaseDirectory.SettingsFile}, "
@@ -114,11 +150,29 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
 
     /// <summary>Plans the restore of the accounts, settings and webhooks.</summary>
     internal async Task<MetadataRestore> PlanAsync(RestoreTarget target, CancellationToken cancellation) =>
-        PlanArchived is null ? MetadataRestore.OfDirectory(Settings, target) : await PlanArchived(target, cancellation);
+        PlanArchived is null
+            ? MetadataRestore.OfBackup(Settings, Saved, target, Accounts)
+            : await PlanArchived(target, cancellation);
 
     /// <summary>Returns the database that has the target's name, unless it is being dropped.</summary>
     internal DatabaseInfo? FindIn(IReadOnlyList<DatabaseInfo> present) =>
         present.FirstOrDefault(each => each.Name == Name && each.Phase != DatabasePhase.Dropping);
+
+    private static string HashOfFile(string path)
+    {
+        try
+        {
+            return DatabaseDirectory.HashOf(path);
+        }
+        catch (Exception failed) when (failed is IOException or UnauthorizedAccessException)
+        {
+            throw Failure.Usage(
+                File.Exists(path)
+                    ? $"can't read '{path}': {failed.Message.TrimEnd('.')}"
+                    : $"the file '{path}' does not exist"
+            );
+        }
+    }
 
     private static RestoreItem ReadFile(
         string name,

@@ -13,6 +13,13 @@ internal sealed record RestoreRequest(string Source, RestoreSource Kind)
 
     internal bool IsDecrypted { get; init; }
 
+    /// <inheritdoc cref="BackupInput.Manifest"/>
+    internal IReadOnlyList<SavedDatabase> Manifest { get; init; } = [];
+
+    /// <summary>The database that a single file or an application's backup has recorded, if any.</summary>
+    internal SavedDatabase? Origin =>
+        Kind is RestoreSource.File or RestoreSource.EncryptedApplication && Manifest is [var only] ? only : null;
+
     /// <summary>Whether to encrypt the safety copy.</summary>
     internal bool Encrypts { get; init; }
 
@@ -52,9 +59,10 @@ internal sealed record RestoreRequest(string Source, RestoreSource Kind)
     /// <summary>Whether the source can be opened as an archive, which reports a directory that isn't one.</summary>
     internal bool MayBeArchive => Kind is RestoreSource.Archive or RestoreSource.Directory;
 
-    /// <summary>Whether an archived database is restored into the cluster by name, which may create it.</summary>
+    /// <summary>Whether a database is restored into the cluster by name, which may create it.</summary>
     internal bool IsByName =>
-        IsArchiveToCluster && Selection.Root is null && (HasNamedDatabase || FirstOf("--as", "--database-id") is { });
+        NewName is not null
+        || (IsArchiveToCluster && Selection.Root is null && (HasNamedDatabase || FirstOf("--database-id") is { }));
 
     private bool IsArchiveToCluster => MayBeArchive && Destination is null;
 
@@ -66,17 +74,19 @@ internal sealed record RestoreRequest(string Source, RestoreSource Kind)
             return Failure.Usage("--accounts and --to can't be used together: a restored file contains no accounts");
         }
 
-        if (Encrypts && Destination is not null)
+        if (FirstOf("--encrypt") is not null && Destination is not null)
         {
             return Failure.Usage("--encrypt and --to can't be used together: --encrypt applies only to a safety copy");
         }
 
-        return FindNameProblem() ?? FindSelectionProblem() ?? FindSourceProblem();
+        return FindNameProblem() ?? FindSelectionProblem() ?? FindSourceProblem() ?? FindAccountsProblem();
     }
 
     private FailureException? FindNameProblem() =>
         NewName is null ? null
-        : IsAll || !IsArchiveToCluster ? Failure.Usage("--as requires an archive, and can't be used with --all or --to")
+        : IsAll || Destination is not null ? Failure.Usage("--as can't be used with --all or --to")
+        : Kind is RestoreSource.StateBackup or RestoreSource.EncryptedApplication
+            ? Failure.Usage("--as requires an archive or a backup of a SQL database")
         : (NewName.Length == 0 ? "expected a name" : DatabaseNames.FindProblem(NewName)) is { } problem
             ? Failure.Usage($"--as: {problem}")
         : null;
@@ -93,7 +103,7 @@ internal sealed record RestoreRequest(string Source, RestoreSource Kind)
         return Kind == RestoreSource.StateBackup || FirstOf("--files") is null ? null
             : FirstOf("--database") is not null ? Failure.Usage("--database and --files can't be used together")
             : Selection.Root is null ? Failure.Usage("--database and --files need a name")
-            : IsArchiveToCluster && FirstOf("--as", "--database-id") is not null
+            : Destination is null && (NewName is not null || (MayBeArchive && FirstOf("--database-id") is not null))
                 ? Failure.Usage("--files can't be used with --as or --database-id")
             : null;
     }
@@ -117,7 +127,7 @@ internal sealed record RestoreRequest(string Source, RestoreSource Kind)
                 : null;
         }
 
-        return FirstOf("--allow-older", "--before", "--at", "--epoch", "--database-id", "--to", "--accounts") is { } own
+        return FirstOf("--allow-older", "--before", "--at", "--epoch", "--database-id", "--to") is { } own
                 ? Failure.Usage(NeedsArchive(own), "graft help continuous-backup")
             : Kind == RestoreSource.EncryptedDatabases
                 ? IsAll ? null
@@ -125,6 +135,18 @@ internal sealed record RestoreRequest(string Source, RestoreSource Kind)
             : IsAll && Kind == RestoreSource.EncryptedApplication
                 ? Failure.Usage("--all doesn't apply to graft run, whose restore includes everything by default")
             : IsAll ? Failure.Usage("--all requires an archive, or a directory from graft backup --all")
+            : null;
+    }
+
+    private FailureException? FindAccountsProblem()
+    {
+        bool hasAccounts = Manifest.Any(static each => each.Accounts is not null);
+        return FirstOf("--accounts") is null || (MayBeArchive && Accounts != AccountSource.Replace) ? null
+            : MayBeArchive ? Failure.Usage("--accounts replace requires an encrypted file from graft backup --all")
+            : Kind == RestoreSource.File || (!hasAccounts && Accounts != AccountSource.None)
+                ? Failure.Usage($"--accounts can't be used, because '{Source}' contains no accounts")
+            : Kind == RestoreSource.EncryptedApplication && Selection.Flag is { } flag
+                ? Failure.Usage($"--accounts and {flag} can't be used together: {flag} selects only data")
             : null;
     }
 

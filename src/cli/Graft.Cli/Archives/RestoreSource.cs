@@ -17,6 +17,9 @@ internal enum RestoreSource
     /// <summary>The encrypted output of <c>graft backup --all</c> for a SQL cluster.</summary>
     EncryptedDatabases,
 
+    /// <summary>The database that <c>--database</c> selects in <see cref="EncryptedDatabases"/>.</summary>
+    BundledDatabase,
+
     /// <summary>The encrypted output of <c>graft backup --all</c> for a <c>graft run</c> application.</summary>
     EncryptedApplication,
 }

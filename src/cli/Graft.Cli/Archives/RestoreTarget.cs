@@ -20,6 +20,8 @@ internal sealed record RestoreTarget(
     bool? HasTables
 )
 {
+    internal const string KeepsOwn = "the cluster keeps its own";
+
     private const string MarkerPrefix = "unfinished-restore-";
     private const long MarkerLifetimeSeconds = 24 * 60 * 60;
 
@@ -91,10 +93,13 @@ internal sealed record RestoreTarget(
 
     /// <summary>Identifies a source. The result equals <see cref="Cluster"/> only for the target itself.</summary>
     /// <remarks>Another database of the same cluster is as foreign to the target as another cluster is.</remarks>
-    internal ClusterId OriginOf(GroupSource source) =>
-        GroupNames.IsAssigned(Group) || GroupNames.IsAssigned(source.Group)
-            ? new(source.Cluster.Value ^ source.Group.Value ^ Group.Value)
-            : source.Cluster;
+    internal ClusterId OriginOf(GroupSource source) => OriginOf(source.Cluster, source.Group);
+
+    /// <inheritdoc cref="OriginOf(GroupSource)"/>
+    internal ClusterId OriginOf(ClusterId cluster, GroupId group) =>
+        GroupNames.IsAssigned(Group) || GroupNames.IsAssigned(group)
+            ? new(cluster.Value ^ group.Value ^ Group.Value)
+            : cluster;
 
     /// <summary>Returns whether a restore of a cluster's accounts was interrupted, and its marker is recent.</summary>
     internal bool IsRestoring(ClusterId source) =>
@@ -109,7 +114,8 @@ internal sealed record RestoreTarget(
     internal string? WhyNoAccounts(ClusterId source, AccountSource choice) =>
         choice == AccountSource.None ? "--accounts is none"
         : IsRestoring(source) ? null
-        : !HasNoUsers || (source == Cluster && choice == AccountSource.Newest) ? "the cluster keeps its own"
+        : choice != AccountSource.Replace && (!HasNoUsers || (source == Cluster && choice == AccountSource.Newest))
+            ? KeepsOwn
         : HasSecret ? null
         : "the nodes have no --secret-file, so anyone can connect";
 

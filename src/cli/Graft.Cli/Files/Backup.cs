@@ -39,6 +39,9 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
     /// <summary>The stored file, if it is encrypted.</summary>
     internal EncryptedFile? Encrypted { get; private init; }
 
+    /// <summary>The database that was copied.</summary>
+    internal required SavedDatabase Origin { get; init; }
+
     /// <summary>Makes the file count as the last backup, if it doesn't yet.</summary>
     internal required BackupConfirmation Confirmation { get; init; }
 
@@ -103,6 +106,12 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
                 );
             }
 
+            var origin = new SavedDatabase(
+                name ?? run.Selection.Text ?? (run.Selection.Id is null ? DatabaseNames.Default : ""),
+                connection.Client.Cluster,
+                connection.Client.Group
+            );
+            output.Record(origin);
             EncryptedFile? encrypted = await output.PlaceAsync(partial, BackupContent.File, cancellation);
             NodeAddress node = http.Node;
             if (countsAsBackup && database.WhyUnverified.Count == 0)
@@ -115,6 +124,7 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
             return new Backup(database with { Path = path }, node, contained, encrypted?.Hash ?? hash)
             {
                 Encrypted = encrypted,
+                Origin = origin,
                 Confirmation = confirmation,
                 IsIndexConfirmed = copied is not null,
                 IsPartial = application == "partial",
@@ -311,18 +321,16 @@ internal sealed record Backup(LocalDatabase Database, NodeAddress Node, ulong In
         {
             throw new FailureException(http.Broken(broken, Outcome.None));
         }
-        catch (OperationCanceledException)
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new FailureException(
-                cancellation.IsCancellationRequested
-                    ? new Failure(FailureCode.Interrupted, "interrupted; nothing was written")
-                    : new Failure(
-                        FailureCode.Unreachable,
-                        $"the download timed out: no data from {http.Node} for {Durations.Format(StallTimeout)}"
-                    )
-                    {
-                        IsRetryable = true,
-                    }
+                new Failure(
+                    FailureCode.Unreachable,
+                    $"the download timed out: no data from {http.Node} for {Durations.Format(StallTimeout)}"
+                )
+                {
+                    IsRetryable = true,
+                }
             );
         }
     }

@@ -15,9 +15,11 @@ internal sealed class BackupCipher : IDisposable
     internal const int ChunkBytes = 1 << 16;
     internal const int TagBytes = 16;
 
-    private const byte Version = 1;
+    private const byte VersionWithoutManifest = 1;
+    private const byte Version = 2;
     private const int VersionAt = 8;
     private const int ContentAt = 9;
+    private const int ManifestAt = 10;
     private const int KeyIdAt = 16;
     private const int SaltAt = 24;
 
@@ -34,20 +36,25 @@ internal sealed class BackupCipher : IDisposable
     internal byte[] Header { get; }
 
     /// <summary>Creates the cipher for a new file, with a random salt.</summary>
-    internal static BackupCipher Create(ArchiveKey key, BackupContent content)
+    internal static BackupCipher Create(ArchiveKey key, BackupContent content, int manifestBytes)
     {
         byte[] header = new byte[HeaderBytes];
         Magic.CopyTo(header);
-        (header[VersionAt], header[ContentAt]) = (Version, (byte)content);
+        (header[VersionAt], header[ContentAt]) = (manifestBytes > 0 ? Version : VersionWithoutManifest, (byte)content);
+        BinaryPrimitives.WriteInt32LittleEndian(header.AsSpan(ManifestAt), manifestBytes);
         BinaryPrimitives.WriteUInt64LittleEndian(header.AsSpan(KeyIdAt), key.Id);
         RandomNumberGenerator.Fill(header.AsSpan(SaltAt));
         return new BackupCipher(header, key);
     }
 
     /// <summary>Parses a header, which isn't authenticated yet. Returns null for an unknown format.</summary>
-    internal static (BackupContent Content, ulong KeyId)? Parse(ReadOnlySpan<byte> header) =>
-        header[VersionAt] == Version && Enum.IsDefined((BackupContent)header[ContentAt])
-            ? ((BackupContent)header[ContentAt], BinaryPrimitives.ReadUInt64LittleEndian(header[KeyIdAt..]))
+    internal static (BackupContent Content, uint ManifestBytes, ulong KeyId)? Parse(ReadOnlySpan<byte> header) =>
+        header[VersionAt] is VersionWithoutManifest or Version && Enum.IsDefined((BackupContent)header[ContentAt])
+            ? (
+                (BackupContent)header[ContentAt],
+                BinaryPrimitives.ReadUInt32LittleEndian(header[ManifestAt..]),
+                BinaryPrimitives.ReadUInt64LittleEndian(header[KeyIdAt..])
+            )
             : null;
 
     public void Dispose() => _cipher.Dispose();

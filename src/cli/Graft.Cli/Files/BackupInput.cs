@@ -22,6 +22,9 @@ internal sealed class BackupInput : IDisposable
     /// <summary>What was decrypted; null if the input isn't encrypted.</summary>
     internal BackupContent? Content { get; }
 
+    /// <summary>The databases that an encrypted file has recorded. Empty for all other inputs.</summary>
+    internal IReadOnlyList<SavedDatabase> Manifest { get; private init; } = [];
+
     /// <summary>Returns whether a path is a regular file with an encrypted backup, which may be gzipped.</summary>
     internal static bool IsEncrypted(string path)
     {
@@ -50,14 +53,14 @@ internal sealed class BackupInput : IDisposable
         {
             try
             {
-                if (Decrypt(run, name, source, target, cancellation) != BackupContent.File)
+                if (Decrypt(run, name, source, target, cancellation).Content != BackupContent.File)
                 {
                     throw Failure.Usage($"'{name}' is a backup from graft backup --all, not text; use graft restore");
                 }
             }
             catch (OperationCanceledException)
             {
-                throw Interrupted();
+                throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted; nothing was changed"));
             }
         };
 
@@ -93,13 +96,14 @@ internal sealed class BackupInput : IDisposable
             }
 
             BackupContent? content = null;
+            SavedDatabase[] manifest = [];
             if (IsEncrypted(path))
             {
                 await using WaitNotice notice = WaitNotice.Begin(run, $"decrypting {name}");
                 await using Stream source = Open(path);
                 path = scratch.PathOf("decrypted");
                 await using FileStream target = NewFile.CreatePrivate(path);
-                content = Decrypt(run, name, source, target, cancellation);
+                (content, manifest) = Decrypt(run, name, source, target, cancellation);
                 if (beside is not null)
                 {
                     FileSync.Flush(target);
@@ -114,13 +118,9 @@ internal sealed class BackupInput : IDisposable
                 path = directory;
             }
 
-            var input = new BackupInput(name, path, content, scratch);
+            var input = new BackupInput(name, path, content, scratch) { Manifest = manifest };
             scratch = null;
             return input;
-        }
-        catch (OperationCanceledException)
-        {
-            throw Interrupted();
         }
         catch (Exception failed) when (failed is IOException or UnauthorizedAccessException or InvalidDataException)
         {
@@ -143,7 +143,7 @@ internal sealed class BackupInput : IDisposable
 
     /// <summary>Decrypts a stream with one of the keys. If this fails, discard the output.</summary>
     /// <exception cref="FailureException">The key is missing, or the file is truncated or was changed.</exception>
-    internal static BackupContent Decrypt(
+    internal static (BackupContent Content, SavedDatabase[] Manifest) Decrypt(
         string name,
         Stream source,
         Stream target,
@@ -157,13 +157,14 @@ internal sealed class BackupInput : IDisposable
             throw Damaged(name, 0);
         }
 
-        (BackupContent content, ulong keyId) = BackupCipher.Parse(header)
+        (BackupContent content, uint manifestBytes, ulong keyId) = BackupCipher.Parse(header)
             ?? throw Refused(
                 name,
                 "the format is unknown: the file is from a newer version of graft, or its header was changed"
             );
         using var cipher = new BackupCipher(header, FindKey(name, keyId, keys));
         byte[] chunk = new byte[BackupCipher.ChunkBytes + BackupCipher.TagBytes];
+        using var manifest = new MemoryStream();
         for (long offset = header.Length; ; offset += chunk.Length)
         {
             cancellation.ThrowIfCancellationRequested();
@@ -173,10 +174,13 @@ internal sealed class BackupInput : IDisposable
                 throw Damaged(name, offset);
             }
 
-            target.Write(chunk, 0, count - BackupCipher.TagBytes);
+            Span<byte> data = chunk.AsSpan(0, count - BackupCipher.TagBytes);
+            int head = (int)Math.Min(data.Length, manifestBytes - manifest.Length);
+            manifest.Write(data[..head]);
+            target.Write(data[head..]);
             if (count < chunk.Length)
             {
-                return content;
+                return (content, manifestBytes > 0 ? SavedDatabase.Decode(manifest.ToArray()) : []);
             }
         }
     }
@@ -198,6 +202,7 @@ internal sealed class BackupInput : IDisposable
                 [
                     $"graft decrypt {ShellWord.Of(Name)} DIRECTORY",
                     .. failure.Hints.Select(hint => hint.Replace(Path, "DIRECTORY", StringComparison.Ordinal)),
+                    "or restore the intact databases with --database NAME, which keeps their accounts",
                 ]
                 : [.. failure.Hints.Select(Rename)],
         };
@@ -205,7 +210,7 @@ internal sealed class BackupInput : IDisposable
         string Rename(string text) => text.Replace(Path, Name, StringComparison.Ordinal);
     }
 
-    private static BackupContent Decrypt(
+    private static (BackupContent Content, SavedDatabase[] Manifest) Decrypt(
         Invocation run,
         string name,
         Stream source,
@@ -280,9 +285,6 @@ internal sealed class BackupInput : IDisposable
             $"the file is encrypted with key {id:x16}, which is not in the key file",
             "add that key to the key file; after a key rotation, backups need their old keys"
         );
-
-    private static FailureException Interrupted() =>
-        new(new Failure(FailureCode.Interrupted, "interrupted; nothing was changed"));
 
     private static FailureException Damaged(string name, long offset) =>
         Refused(

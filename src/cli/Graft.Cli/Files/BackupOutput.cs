@@ -7,24 +7,26 @@ using Graft.Storage;
 namespace Graft.Cli;
 
 /// <summary>The destination of a backup or a safety copy. The only code that encrypts a command's output.</summary>
-/// <remarks>With <c>--encrypt</c>, drafts are in the temporary directory, never beside the destination.</remarks>
+/// <remarks>With encryption, drafts are in the temporary directory, never beside the destination.</remarks>
 internal sealed class BackupOutput : IDisposable
 {
     private readonly Invocation _run;
     private readonly string _path;
     private readonly bool _replaces;
     private readonly ArchiveKey? _key;
+    private readonly List<SavedDatabase> _manifest = [];
+    private readonly List<ExitCleanup> _cleanups = [];
     private ScratchDirectory? _scratch;
 
     /// <param name="run">The current invocation.</param>
     /// <param name="path">The destination.</param>
     /// <param name="replaces">Whether an existing file may be overwritten.</param>
-    /// <param name="isDraft">Whether the path is in a scratch directory, and so is never encrypted.</param>
+    /// <param name="isPlain">Whether the destination is never encrypted, because it isn't a backup.</param>
     /// <exception cref="FailureException">There is no usable key, or the destination isn't writable.</exception>
-    internal BackupOutput(Invocation run, string path, bool replaces = false, bool isDraft = false)
+    internal BackupOutput(Invocation run, string path, bool replaces = false, bool isPlain = false)
     {
         (_run, _path, _replaces) = (run, path, replaces);
-        _key = isDraft ? null : EncryptionFlags.FindOutputKey(run);
+        _key = isPlain ? null : EncryptionFlags.FindOutputKey(run);
         if (IsEncrypted)
         {
             // Report an unusable destination before the download, which may take hours.
@@ -46,43 +48,50 @@ internal sealed class BackupOutput : IDisposable
             // This removes the plaintext that a killed command has left, even if the cluster is unreachable.
             new ScratchDirectory().Dispose();
         }
-        else if (run.Typed.GetValue(EncryptionFlags.Key) is not null)
-        {
-            run.Warn("warning: the output isn't encrypted, because --archive-key has no effect without --encrypt");
-        }
     }
 
-    /// <summary>Returns the action that prints text to standard output, encrypted if that was requested.</summary>
-    /// <exception cref="FailureException">There is no usable key, or the output doesn't accept binary data.</exception>
-    internal static Action<Action<TextWriter>> ForText(Invocation run)
+    /// <summary>Returns the action that prints text to standard output, encrypted if that applies.</summary>
+    /// <exception cref="FailureException">There is no usable key, or the output needs another format.</exception>
+    internal static Action<SavedDatabase, Action<TextWriter>> ForText(Invocation run)
     {
-        if (EncryptionFlags.FindOutputKey(run) is not { } key)
+        if (FindKeyForText(run) is not { } key)
         {
-            return write => write(run.Terminal.Data);
+            return (_, write) => write(run.Terminal.Data);
         }
 
         Stream output = run.Terminal.RequireBinaryOutput("an encrypted dump");
-        return write =>
+        return (origin, write) =>
         {
-            using var encrypted = new EncryptingStream(output, key, BackupContent.File);
+            using var encrypted = new EncryptingStream(output, key, BackupContent.File, origin);
             using (var text = new StreamWriter(encrypted, new UTF8Encoding(false), leaveOpen: true) { NewLine = "\n" })
             {
                 write(text);
             }
 
             encrypted.Complete();
+            if (!run.Typed.GetValue(EncryptionFlags.Encrypt))
+            {
+                run.Inform($"encrypted with key {key.Id:x16}; for plain SQL, add --no-encrypt");
+            }
         };
     }
 
-    public void Dispose() => _scratch?.Dispose();
+    public void Dispose()
+    {
+        _cleanups.ForEach(static each => each.Dispose());
+        _scratch?.Dispose();
+    }
+
+    /// <summary>Adds a database to the manifest, which only an encrypted file has.</summary>
+    internal void Record(SavedDatabase database) => _manifest.Add(database);
 
     /// <summary>Returns an unused path for a file that <see cref="PlaceAsync"/> will store.</summary>
-    internal string NewDraft() => IsEncrypted ? Scratch.PathOf(Path.GetRandomFileName()) : NewFile.PartialOf(_path);
+    internal string NewDraft() => IsEncrypted ? Scratch.PathOf(Path.GetRandomFileName()) : NewPartial();
 
     /// <summary>Describes a write error. A draft beside the destination is reported as the destination.</summary>
     internal string Describe(Exception failed, params string[] drafts) =>
         IsEncrypted
-            ? $"{failed.Message.TrimEnd('.')}; --encrypt needs space for the data "
+            ? $"{failed.Message.TrimEnd('.')}; encryption needs space for the data "
                 + "both at the destination and in the temporary directory (TMPDIR)"
             : drafts
                 .Aggregate(failed.Message, (text, draft) => text.Replace(draft, _path, StringComparison.Ordinal))
@@ -109,12 +118,12 @@ internal sealed class BackupOutput : IDisposable
         CancellationToken cancellation
     )
     {
-        string partial = NewFile.PartialOf(_path);
+        string partial = NewPartial();
         try
         {
             await using WaitNotice notice = WaitNotice.Begin(_run, $"encrypting {_path}");
             await using (FileStream file = NewFile.CreatePrivate(partial))
-            await using (var encrypted = new EncryptingStream(file, _key!, content))
+            await using (var encrypted = new EncryptingStream(file, _key!, content, _manifest))
             {
                 await write(encrypted);
                 encrypted.Complete();
@@ -130,19 +139,46 @@ internal sealed class BackupOutput : IDisposable
                     _key!.Id,
                     file.Length,
                     Convert.ToHexStringLower(await SHA256.HashDataAsync(file, cancellation))
-                );
+                )
+                {
+                    Users = _manifest.Exists(static each => each.Accounts is not null)
+                        ? _manifest.Sum(static each => each.Accounts?.Accounts.Count)
+                        : null,
+                };
             }
 
             SqliteFiles.Place(partial, _path, _replaces);
             return stored;
         }
-        catch (OperationCanceledException)
-        {
-            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted; nothing was written"));
-        }
         finally
         {
             SqliteFiles.Delete(partial);
         }
+    }
+
+    // A terminal stores nothing. The reader of a pipe expects one format, which adding a key must not change.
+    private static ArchiveKey? FindKeyForText(Invocation run)
+    {
+        Terminal terminal = run.Terminal;
+        if (!EncryptionFlags.IsOn(run) || run.Typed.GetValue(EncryptionFlags.Encrypt))
+        {
+            return EncryptionFlags.FindOutputKey(run);
+        }
+
+        return terminal.BinaryOut is null
+                ? throw Failure.Usage("a key is configured, but the SQL shell can't encrypt a dump; add --no-encrypt")
+            : terminal.IsOutputTerminal ? null
+            : terminal.IsOutputFile() ? EncryptionFlags.FindOutputKey(run)
+            : throw Failure.Usage(
+                "a key is configured, so a dump into a pipe requires --encrypt or --no-encrypt",
+                "add --no-encrypt if the reader expects SQL, or --encrypt if it stores the dump"
+            );
+    }
+
+    private string NewPartial()
+    {
+        string partial = NewFile.PartialOf(_path);
+        _cleanups.Add(new ExitCleanup(() => SqliteFiles.Delete(partial)));
+        return partial;
     }
 }

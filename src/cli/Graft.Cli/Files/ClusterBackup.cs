@@ -10,7 +10,9 @@ internal static class ClusterBackup
         using var directory = new DatabaseDirectory(run, path);
         List<(Invocation Run, Backup Backup)> stored = [];
         List<string> omitted = [];
+        var accounts = new AccountBackup(directory.IsEncrypted, isStale);
         List<string> withoutSettings = [];
+        List<string> withoutAccounts = [];
         List<string> unverified = [];
         foreach (DatabaseInfo database in await DatabaseCalls.ListAsync(run, cancellation, isStale))
         {
@@ -30,18 +32,21 @@ internal static class ClusterBackup
         }
 
         await directory.CompleteAsync(run, cancellation);
-        run.Inform("a backup has no accounts or webhooks; an archive does (graft help continuous-backup)");
-        foreach ((Invocation selected, Backup backup) in stored.Where(static each => each.Backup.IsVerified))
+        accounts.ReportOmission(run);
+        run.Inform("a backup has no webhooks; an archive does (graft help continuous-backup)");
+
+        // The default database comes last, because the health check reports the databases that its backup has left out.
+        foreach ((Invocation selected, Backup backup) in stored.Where(static each => each.Backup.IsVerified).Reverse())
         {
             using var http = new NodeHttp(selected, [backup.Node]);
             await backup.Confirmation.SendAsync(selected, http);
         }
 
         string missing =
-            omitted.Count > 0
-                ? Words.Count(omitted.Count, "database")
-                : $"the settings of {Words.Count(withoutSettings.Count, "database")}";
-        bool hasAll = omitted.Count == 0 && withoutSettings.Count == 0;
+            omitted.Count > 0 ? Words.Count(omitted.Count, "database")
+            : withoutSettings.Count > 0 ? $"the settings of {Words.Count(withoutSettings.Count, "database")}"
+            : $"the accounts of {Words.Count(withoutAccounts.Count, "database")}";
+        bool hasAll = omitted.Count == 0 && withoutSettings.Count == 0 && withoutAccounts.Count == 0;
         return hasAll && unverified.Count == 0
             ? 0
             : throw new FailureException(
@@ -50,7 +55,7 @@ internal static class ClusterBackup
                     hasAll ? "the backup was saved, but can't be verified" : $"the backup omits {missing}"
                 )
                 {
-                    Facts = [.. omitted, .. withoutSettings, .. unverified],
+                    Facts = [.. omitted, .. withoutSettings, .. withoutAccounts, .. unverified],
                 }
             );
 
@@ -91,6 +96,23 @@ internal static class ClusterBackup
                     }
                 }
 
+                SavedDatabase origin = backup.Origin with { Name = database.Name };
+                try
+                {
+                    origin = origin with
+                    {
+                        Accounts = await accounts.FetchAsync(selected, connection, backup.Node, cancellation),
+                    };
+                }
+                catch (FailureException unread) when (unread.Failure.Code != FailureCode.Interrupted)
+                {
+                    if (await MayExistAsync(database))
+                    {
+                        withoutAccounts.Add($"{database.Name} has its data, but no accounts: {Describe(unread)}");
+                    }
+                }
+
+                directory.Record(origin);
                 directory.Add(database.Name, backup.Database, backup.Index);
                 directory.Expect(database.Name, database.MaxBytes, backup.IsRestoring);
                 stored.Add((selected, backup));

@@ -27,7 +27,7 @@ internal sealed class DatabaseDirectory : IDisposable
     private readonly List<string> _settings = [];
 
     /// <exception cref="FailureException">The path exists, or its parent isn't writable.</exception>
-    internal DatabaseDirectory(Invocation run, string path)
+    internal DatabaseDirectory(Invocation run, string path, bool isPlain = false)
     {
         _path = Path.TrimEndingDirectorySeparator(path);
         if (Path.Exists(_path))
@@ -37,21 +37,28 @@ internal sealed class DatabaseDirectory : IDisposable
             );
         }
 
-        _output = new BackupOutput(run, _path);
+        _output = new BackupOutput(run, _path, isPlain: isPlain);
         _partial = _output.Scratch.CreateDirectory("databases");
     }
+
+    internal bool IsEncrypted => _output.IsEncrypted;
 
     public void Dispose() => _output.Dispose();
 
     /// <summary>Returns the size limits by name. A directory that a user has assembled has none.</summary>
     /// <exception cref="FailureException">A listed database has no file, or may lack data.</exception>
-    internal static Dictionary<string, long> ReadLimits(string directory)
+    internal static Dictionary<string, long> ReadLimits(string directory, string? only = null)
     {
         string path = Path.Join(directory, ListFile);
         var limits = new Dictionary<string, long>(StringComparer.Ordinal);
         foreach (string line in ReadLines(path))
         {
             string[] words = line.TrimEnd().Split(' ');
+            if (only is not null && words[0] != only)
+            {
+                continue;
+            }
+
             if (words is [var database, _, Unfinished])
             {
                 throw new FailureException(
@@ -143,7 +150,8 @@ internal sealed class DatabaseDirectory : IDisposable
     /// <summary>Returns a file's SHA-256 in upper case.</summary>
     internal static string HashOf(string path)
     {
-        using FileStream file = File.OpenRead(path);
+        // The file may be a database that an application has open for writing.
+        using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         return Convert.ToHexString(SHA256.HashData(file));
     }
 
@@ -161,6 +169,9 @@ internal sealed class DatabaseDirectory : IDisposable
         _files.Add(
             (name, file with { Path = _output.IsEncrypted ? _path : Path.Join(_path, name + Extension) }, index)
         );
+
+    /// <inheritdoc cref="BackupOutput.Record"/>
+    internal void Record(SavedDatabase database) => _output.Record(database);
 
     /// <summary>Records a database's settings, as formatted by <see cref="SavedSettings"/>.</summary>
     internal void AddSettings(string name, IEnumerable<string> settings) =>

@@ -8,8 +8,13 @@ namespace Graft.Cli;
 /// <param name="Hash">The SHA-256 of the encrypted file.</param>
 internal sealed record EncryptedFile(ulong KeyId, long Bytes, string Hash)
 {
+    /// <summary>The number of users in the file; null if it has no accounts.</summary>
+    internal int? Users { get; init; }
+
     /// <summary>Returns the line for a command's result.</summary>
-    internal string Describe() => $"encrypted with key {KeyId:x16}\n";
+    internal string Describe() =>
+        $"encrypted with key {KeyId:x16}"
+        + (Users is > 0 and int users ? $"; includes {Words.Count(users, "user")}\n" : "\n");
 
     internal void Write(Utf8JsonWriter json)
     {
@@ -17,6 +22,11 @@ internal sealed record EncryptedFile(ulong KeyId, long Bytes, string Hash)
         json.WriteString("keyId", $"{KeyId:x16}");
         json.WriteNumber("bytes", Bytes);
         json.WriteString("sha256", Hash);
+        if (Users is { } users)
+        {
+            json.WriteNumber("users", users);
+        }
+
         json.WriteEndObject();
     }
 }

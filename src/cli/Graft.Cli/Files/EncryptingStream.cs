@@ -12,10 +12,17 @@ internal sealed class EncryptingStream : PlainStream
     private readonly byte[] _chunk = new byte[BackupCipher.ChunkBytes + BackupCipher.TagBytes];
     private int _count;
 
-    internal EncryptingStream(Stream target, ArchiveKey key, BackupContent content)
+    internal EncryptingStream(
+        Stream target,
+        ArchiveKey key,
+        BackupContent content,
+        params IReadOnlyList<SavedDatabase> manifest
+    )
     {
-        (_target, _cipher) = (target, BackupCipher.Create(key, content));
+        byte[] encoded = manifest.Count > 0 ? SavedDatabase.Encode(manifest) : [];
+        (_target, _cipher) = (target, BackupCipher.Create(key, content, encoded.Length));
         target.Write(_cipher.Header);
+        Write(encoded);
     }
 
     public override bool CanWrite => true;

@@ -44,6 +44,9 @@ internal sealed record Terminal
 
     internal bool IsOutputTerminal { get; init; }
 
+    /// <summary>Returns whether the output is redirected to a regular file, and not to another program.</summary>
+    internal Func<bool> IsOutputFile { get; init; } = static () => false;
+
     internal bool IsErrorTerminal { get; init; }
 
     /// <summary>Whether to use colors, or null to decide from the environment and the terminal.</summary>
@@ -181,6 +184,11 @@ internal sealed record Terminal
             Error = OpenWriter(Console.OpenStandardError(), error),
             IsInputTerminal = !Console.IsInputRedirected,
             IsOutputTerminal = !Console.IsOutputRedirected,
+            IsOutputFile = static () =>
+            {
+                using SafeFileHandle handle = Console.OpenStandardOutputHandle();
+                return handle.Type == FileHandleType.RegularFile;
+            },
             IsErrorTerminal = !Console.IsErrorRedirected,
             Screen = ScreenOfMachine,
             Variable = Environment.GetEnvironmentVariable,

@@ -1,5 +1,6 @@
 using Graft.Network;
 using Graft.Run;
+using Graft.Sqlite;
 
 namespace Graft.Cli;
 
@@ -21,7 +22,17 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
         CancellationToken cancellationToken
     )
     {
-        TreeBackup backup = await FetchAsync(run, connection, path, isStale, onCorrupt: null, cancellationToken);
+        var accounts = new AccountBackup(EncryptionFlags.IsOn(run), isStale);
+        Failure? unread = null;
+        TreeBackup backup = await FetchAsync(
+            run,
+            connection,
+            path,
+            isStale,
+            onCorrupt: null,
+            cancellationToken,
+            ReadOriginAsync
+        );
         await run.Terminal.PrintAsync(
             run.IsJson ? JsonText.OfKind("ApplicationBackup", json =>
                 {
@@ -38,7 +49,32 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
                 + $"copied from {backup.Node}, with all changes up to index {Words.Number(backup.Index)}\n"
                 + backup.Encrypted?.Describe()
         );
-        return 0;
+        accounts.ReportOmission(run);
+        return unread is null
+            ? 0
+            : throw new FailureException(
+                new Failure(FailureCode.Incomplete, "the backup has the application's data, but omits the accounts")
+                {
+                    Facts = [unread.Message, .. unread.Facts],
+                }
+            );
+
+        async Task<SavedDatabase?> ReadOriginAsync(NodeAddress node)
+        {
+            try
+            {
+                AccountList? list = await accounts.FetchAsync(run, connection, node, cancellationToken);
+                return new(DatabaseNames.Default, connection.Client.Cluster, connection.Client.Group)
+                {
+                    Accounts = list,
+                };
+            }
+            catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+            {
+                unread = failed.Failure;
+                return null;
+            }
+        }
     }
 
     /// <summary>Downloads a backup into a new directory or encrypted file, which appears only when complete.</summary>
@@ -52,7 +88,8 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
         string path,
         bool isStale,
         Action<string>? onCorrupt,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        Func<NodeAddress, Task<SavedDatabase?>>? readOrigin = null
     )
     {
         TreeFiles.ThrowIfUnsupported();
@@ -68,6 +105,11 @@ internal sealed record TreeBackup(TreeTotals Totals, NodeAddress Node, ulong Ind
             ulong? index = (await Backup.DownloadAsync(run, http, file, address, cancellationToken)).Index;
             await using FileStream bundle = File.OpenRead(file);
             TreeBundle.Verify(bundle);
+            if (readOrigin is not null && await readOrigin(http.Node) is { } origin)
+            {
+                output.Record(origin);
+            }
+
             var totals = new TreeTotals();
             EncryptedFile? encrypted = null;
             if (output.IsEncrypted)

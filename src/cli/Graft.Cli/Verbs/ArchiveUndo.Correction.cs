@@ -30,6 +30,7 @@ internal static partial class ArchiveUndo
                 replaces: true,
                 isStale: false,
                 cancellation,
+                isDraft: true,
                 extensions: request.Extensions
             );
             Dictionary<RevertedRow, string> corrected;

@@ -137,6 +137,7 @@ internal static partial class ArchiveUndo
                     replaces: attempt > 1,
                     isStale: false,
                     cancellation,
+                    isDraft: true,
                     extensions: needed
                 );
                 await CatchUpAsync(waits: isArchiving);

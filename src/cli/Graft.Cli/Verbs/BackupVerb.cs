@@ -17,7 +17,7 @@ internal static class BackupVerb
         var id = new DatabaseIdOption("Back up the database with this ID, even if it has no name");
         var all = new Option<bool>("--all")
         {
-            Description = "Back up all databases, and the files of a graft run application, into a new directory",
+            Description = "Back up all databases, and the files of a graft run application, to a new path",
         };
         var partial = new Option<bool>("--partial")
         {
@@ -28,12 +28,27 @@ internal static class BackupVerb
         var verb = new GraftVerb("backup", "Back up the database to a file", VerbGroup.Safety)
         {
             Arguments = { path },
-            Options = { force, stale, id, all, partial, EncryptionFlags.Encrypt, EncryptionFlags.Key },
-            Examples = ["graft backup orders.db", "graft backup /backups/orders-$(date +%F).db -q || alert"],
+            Options =
+            {
+                force,
+                stale,
+                id,
+                all,
+                partial,
+                EncryptionFlags.Encrypt,
+                EncryptionFlags.NoEncrypt,
+                EncryptionFlags.Key,
+            },
+            Examples =
+            [
+                "graft backup orders.db",
+                "graft backup --all /backups/$(date +%F).enc --archive-key backup.key",
+            ],
             Remarks =
             [
                 "The backup is an ordinary SQLite database with a consistent copy of your schema",
-                "and data. It doesn't include the cluster's users, tokens, settings or webhooks.",
+                "and data. If the cluster has other databases or files, add --all or --database.",
+                "Otherwise, the command saves the default database and exits with code 11.",
                 "The cluster keeps accepting writes during the backup. The backup file appears",
                 "under its final name only after it has been fully downloaded and checked. If",
                 "the cluster replicates a custom state machine instead of SQLite, the backup",
@@ -41,8 +56,9 @@ internal static class BackupVerb
                 "--timeout limits each wait for a node or a quorum, but not the time that a",
                 "responsive node takes to copy its data. With --partial, an explicit --timeout",
                 "also limits each group's snapshot.",
-                "With --encrypt, the data is verified in the temporary directory, which must have",
-                "space for it, and --all creates one file instead of a directory.",
+                "If a key is configured, the backup is encrypted, and the temporary directory",
+                "must have space for the data. --all then creates one file instead of a directory,",
+                "and includes the users and tokens if you are an administrator or have the secret.",
             ],
         };
         return verbs.With(verb, async (run, cancellation) =>
@@ -77,6 +93,7 @@ internal static class BackupVerb
 
             BackupOutput.Prepare(run);
             CommandTarget target = await TargetResolver.ForBackupAsync(run, run.Typed.GetValue(all), cancellation);
+            Invocation typed = run;
             run = target.Run;
             await using var connection = new Connection(run);
             switch (target)
@@ -133,10 +150,10 @@ internal static class BackupVerb
                 await run.Terminal.PrintAsync(Describe(run, backup, run.Terminal.Time.GetElapsedTime(began)));
             }
 
-            if (backup.IsPartial)
+            if (backup.IsPartial && typed.IsDatabaseSelected)
             {
                 run.Inform("this backup contains one database, without the application's other data");
-                run.Inform($"to back up everything: {run.Terminal.Name} backup --all DIRECTORY");
+                run.Inform($"to back up everything: {run.Terminal.Name} backup --all PATH");
             }
 
             if (backup.IsRestoring)
@@ -144,15 +161,22 @@ internal static class BackupVerb
                 run.Warn("the database's restore is unfinished, so this backup may lack data");
             }
 
-            await GroupLabels.ReportOmittedAsync(run, backup.Node, cancellation);
-            return backup.IsVerified
-                ? 0
-                : throw new FailureException(
+            if (!backup.IsVerified)
+            {
+                throw new FailureException(
                     new Failure(FailureCode.Incomplete, $"the backup '{output}' was saved, but can't be verified")
                     {
                         Facts = [.. backup.Database.WhyUnverified],
                     }
                 );
+            }
+
+            if (id.Read(typed) is null)
+            {
+                await BackupCoverage.CheckAsync(typed, backup, $"the backup '{output}'", cancellation);
+            }
+
+            return 0;
         });
     }
 

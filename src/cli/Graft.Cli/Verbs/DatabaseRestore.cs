@@ -16,7 +16,7 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
         : request.Source;
     private (IReadOnlyList<string> Tables, long Bytes, bool EnforcesKeys, ulong Index) _current = ([], 0, false, 0);
     private bool _isUnreadable;
-    private bool _isOther;
+    private string? _mismatch;
     private string _cluster = "";
     private LocalDatabase _source = null!;
     private MetadataRestore _metadata = MetadataRestore.OfBackup();
@@ -29,7 +29,7 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
     )
     {
         await (
-            item is null && !request.MayBeArchive
+            request.Kind == RestoreSource.File && item is not { IsCreated: true }
                 ? ReadFileAsync(connection, scratch, cancellation)
                 : ReadWithMetadataAsync(connection, scratch, cancellation)
         );
@@ -39,8 +39,19 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
             run.Warn($"{_origin} has foreign key violations, which will be restored unchanged:\n  {broken}");
         }
 
+        if ((item?.Saved ?? request.Origin) is { } saved && item is not { IsCreated: true, FollowsOther: false })
+        {
+            string name = _database ?? DatabaseNames.Default;
+            _mismatch = saved.FindMismatch(name, connection.Client.Cluster, connection.Client.Group);
+            if (_mismatch is not null && (request.IsDryRun ? run.IsJson : request.IsConfirmed))
+            {
+                // The plan, which has the same warning, isn't printed.
+                run.Warn($"warning: {_mismatch}");
+            }
+        }
+
         _cluster = $"{connection.Client.Cluster}";
-        return new(_source.Bytes, _metadata.Report, RestoreText.Confirmation(_current.Tables, _isOther))
+        return new(_source.Bytes, _metadata.Report, RestoreText.Confirmation(_current.Tables, _mismatch))
         {
             SavedIndex = _current.Tables.Count == 0 ? null : _current.Index,
         };
@@ -54,7 +65,7 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
             _current.Tables,
             _current.Bytes,
             safetyCopy
-        ) + (_isOther ? $"  warning: {RestoreText.OtherDatabase}\n" : "");
+        ) + (_mismatch is null ? "" : $"  warning: {PlainText.Of(_mismatch)}\n");
 
     public async Task<string> SaveAsync(Connection connection, string path, CancellationToken cancellation)
     {
@@ -221,7 +232,11 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
             RestoreFile.ThrowIfReordered(_source, enabled, extensions);
         }
 
-        await GroupLabels.ReportOmittedAsync(run, run.Seeds.Addresses[0], cancellation);
+        if (request.NewName is null)
+        {
+            await GroupLabels.ReportOmittedAsync(run, run.Seeds.Addresses[0], cancellation);
+        }
+
         if (
             usesLocalTime
             && await ClusterTimeZone.GetAsync(run, connection, cancellation) is { Length: > 0 } name
@@ -263,11 +278,12 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
         }
 
         // The name may have a new owner by now.
-        _isOther =
+        bool isOther =
             item is { Archived: { } archived }
             && (!item.IsCreated || item.FollowsOther)
             && (!item.IsDefault || archived.State is not null)
             && target.OriginOf(archived.Source) != target.Cluster;
+        _mismatch = isOther ? RestoreText.OtherDatabase : null;
         _source = planned is null
             ? await _source.WarnAsync(run, connection, asksCluster: !_isUnreadable, cancellation)
             : _source.Warn(run, planned, request.IsDryRun);

@@ -10,7 +10,7 @@ internal static class DecryptVerb
 {
     internal static GraftVerb Build(VerbBuilder verbs)
     {
-        var file = new Argument<string>("file") { Description = "A backup, dump or safety copy from --encrypt" };
+        var file = new Argument<string>("file") { Description = "An encrypted backup, dump or safety copy" };
         var output = new Argument<string>("output")
         {
             Description = "The file or directory to create, or - for standard output",
@@ -27,8 +27,8 @@ internal static class DecryptVerb
             Remarks =
             [
                 "The output appears only if the whole file is authentic. A backup from --all",
-                "becomes a directory. graft restore and graft import read encrypted files",
-                "directly, so this command is needed only for other tools.",
+                "becomes a directory, without the accounts. graft restore and graft import read",
+                "encrypted files directly, so this command is needed only for other tools.",
             ],
         };
         return verbs.With(verb, async (run, cancellation) =>
@@ -62,7 +62,7 @@ internal static class DecryptVerb
         input.Dispose();
         throw Failure.Usage(
             Path.Exists(source)
-                ? $"'{source}' is not a readable file that graft wrote with --encrypt"
+                ? $"'{source}' is not a readable file that graft has encrypted"
                 : $"the file '{source}' does not exist"
         );
     }
@@ -94,6 +94,11 @@ internal static class DecryptVerb
             throw new FailureException(
                 new Failure(FailureCode.Error, $"can't write '{path}'") { Facts = [failed.Message.TrimEnd('.')] }
             );
+        }
+
+        if (input.Manifest.Any(static each => each.Accounts is { Accounts.IsEmpty: false }))
+        {
+            run.Warn("warning: the output has no accounts or tokens; to get them back, restore the encrypted file");
         }
 
         await run.Terminal.PrintAsync(

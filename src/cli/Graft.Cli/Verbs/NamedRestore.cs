@@ -5,7 +5,7 @@ namespace Graft.Cli;
 /// <summary>The part of <c>graft restore</c> that finds or creates the target of each database.</summary>
 internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archive)
 {
-    /// <summary>Restores one archived database under its name, or under that of <c>--as</c>.</summary>
+    /// <summary>Restores one database under its name, or under that of <c>--as</c>.</summary>
     internal async Task RestoreOneAsync(Invocation run, CancellationToken cancellation)
     {
         string? name = request.NewName;
@@ -13,13 +13,14 @@ internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archiv
         await using var connection = new Connection(root);
         IReadOnlyList<DatabaseInfo> present = await DatabaseCalls.ListAsync(run, cancellation);
         using var scratch = new ScratchDirectory();
-        using OpenArchive open = archive.Open(run);
+        using OpenArchive? open = request.MayBeArchive ? archive.Open(run) : null;
         if (
-            present.FirstOrDefault(each =>
+            open is not null
+            && present.FirstOrDefault(each =>
                 GroupNames.Comparer.Equals(each.Name, name ?? run.Database)
                 && each.Phase is DatabasePhase.Creating or DatabasePhase.Restoring
-            ) is
-            { } unfinished
+            )
+                is { } unfinished
         )
         {
             // The client learns the cluster's ID when it connects.
@@ -31,7 +32,9 @@ internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archiv
             open.UnfinishedTarget = (connection.Client.Cluster, unfinished.Id);
         }
 
-        RestoreItem item = await archive.ReadOneAsync(run, open, scratch.PathOf("archived.db"), cancellation);
+        RestoreItem item = open is null
+            ? RestoreItem.ReadBackup(run, request)[0]
+            : await archive.ReadOneAsync(run, open, scratch.PathOf("archived.db"), cancellation);
         item = item with { Name = DatabaseNames.Normalize(name ?? run.Database ?? item.Name) };
 
         // Reading the archive may have taken hours.
@@ -63,7 +66,7 @@ internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archiv
         using OpenArchive? open = request.Kind == RestoreSource.Archive ? archive.Open(run) : null;
         RestoreTarget target = await RestoreTarget.QueryAsync(run, connection, hasTables, false, cancellation);
         List<RestoreItem> items = open is null
-            ? RestoreItem.ReadDirectory(request.Path, run.SqliteLibrary, run.Warn)
+            ? RestoreItem.ReadBackup(run, request)
             : await archive.ReadAllAsync(
                 run,
                 open,
@@ -121,9 +124,10 @@ internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archiv
 
         if (keepsDefault && !request.IsDryRun)
         {
-            string[] settingsHints = items[^1].Settings.Keys.IsEmpty
-                ? []
-                : [$"that command ignores {DatabaseDirectory.SettingsFile}, so first use graft configuration set"];
+            string[] settingsHints =
+                items[^1].Settings.Keys.IsEmpty || request.IsDecrypted
+                    ? []
+                    : [$"that command ignores {DatabaseDirectory.SettingsFile}, so first use graft configuration set"];
             throw new FailureException(
                 new Failure(FailureCode.Incomplete, "the default database has tables, so it wasn't replaced")
                 {
@@ -180,7 +184,7 @@ internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archiv
         item.IsDefault
         && (await DatabaseRestore.InspectAsync(run, connection, cancellation)).Tables.Count > 0
         && !(
-            item.Archived is { Source.Cluster: var source }
+            (item.Archived?.Source.Cluster ?? item.Saved?.Cluster) is { } source
             && (await RestoreTarget.QueryAsync(run, connection, true, false, cancellation)).IsRestoring(source)
         );
 

@@ -26,6 +26,15 @@ internal sealed class ProgramRestore(
     )
     {
         _source = await ReadSourceAsync(connection, scratch, cancellation);
+        if (
+            request is { Kind: RestoreSource.File, Origin.Name: var saved }
+            && !GroupNames.IsDefault(saved)
+            && (ProgramDatabaseNames.Find([.. target.Databases.Keys], saved, out _) ?? saved) != _source.Database
+        )
+        {
+            // Every restore of an application asks for confirmation.
+            run.Warn($"warning: the backup is of the database '{saved}', but the target is '{_source.Database}'");
+        }
 
         // After an interrupted restore, the cluster has no consistent state, and that restore has made a safety copy.
         bool hasData = SavedDatabase is { } name
@@ -301,7 +310,29 @@ internal sealed class ProgramRestore(
         TreeSelection selection = request.Selection with { IsBundle = true };
         if (request.Kind == RestoreSource.EncryptedApplication)
         {
-            return await ReadBundleAsync(scratch, cancellationToken);
+            Source source = await ReadBundleAsync(scratch, cancellationToken);
+            if (request.Origin is not { Accounts: not null } saved)
+            {
+                return source;
+            }
+
+            return source with
+            {
+                Metadata = selection.Flag is { } flag
+                    ? MetadataRestore.Nothing($"{flag} selects only data")
+                    : MetadataRestore.OfBackup(
+                        SavedSettings.None,
+                        saved,
+                        await RestoreTarget.QueryAsync(
+                            run,
+                            connection,
+                            hasTables: null,
+                            isDamaged: false,
+                            cancellationToken
+                        ),
+                        request.Accounts
+                    ),
+            };
         }
 
         if (request.Kind == RestoreSource.Directory)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Graft.Archive;
+using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -63,20 +64,20 @@ internal sealed class RestoreFlags
     private readonly Option<string?> _accounts = new("--accounts")
     {
         Description =
-            "Which version of the archived users and tokens to restore, if the cluster has no users: "
+            "Which version of the saved users and tokens to restore, if the cluster has no users: "
             + "newest (the default), restore-point or none. With restore-point, tokens that were revoked "
-            + "after that point work again",
+            + "after that point work again. With replace, those of an encrypted backup replace the cluster's own",
         HelpName = "which",
     };
 
     private readonly Option<bool> _all = new("--all")
     {
-        Description = "Restore all databases of an archive, or of a directory from graft backup --all",
+        Description = "Restore all databases of an archive, or of the output of graft backup --all",
     };
 
     private readonly Option<string?> _as = new("--as")
     {
-        Description = "Restore a database from an archive under this name",
+        Description = "Restore a database from an archive or a backup file under this name",
         HelpName = "name",
     };
 
@@ -87,7 +88,7 @@ internal sealed class RestoreFlags
     {
         verb.Arguments.Add(_source);
         Array.ForEach<Option>(
-            [_dryRun, _yes, _copy, _noCopy, EncryptionFlags.Encrypt, ExtensionFlag.Option],
+            [_dryRun, _yes, _copy, _noCopy, EncryptionFlags.Encrypt, EncryptionFlags.NoEncrypt, ExtensionFlag.Option],
             verb.Options.Add
         );
         Array.ForEach<Option>([_files, _before, _at, _to, _allowsOlder, _accounts], verb.Options.Add);
@@ -112,18 +113,20 @@ internal sealed class RestoreFlags
             BackupContent.Application => (input.Path, RestoreSource.EncryptedApplication),
             BackupContent.Databases when !typed.GetValue(_all) && run.Selection.Text is { } name => (
                 FindDatabase(input, name),
-                RestoreSource.File
+                RestoreSource.BundledDatabase
             ),
             BackupContent.Databases => (input.Path, RestoreSource.EncryptedDatabases),
             _ => (input.Path, Classify(input.Path, hasArchiveFlag: flags.Count > 0, typed.GetValue(_to) is not null)),
         };
         flags.AddRange(Specified(_to, _files, _as));
         flags.AddRange(run.DatabaseFlag is null ? [] : ["--database"]);
+        flags.AddRange(typed.GetValue(EncryptionFlags.Encrypt) ? [EncryptionFlags.Encrypt.Name] : []);
         var request = new RestoreRequest(input.Name, kind)
         {
             Path = path,
             IsDecrypted = input.Content is not null,
-            Encrypts = EncryptionFlags.FindOutputKey(run) is not null,
+            Manifest = input.Manifest,
+            Encrypts = EncryptionFlags.IsOn(run),
             IsDryRun = typed.GetValue(_dryRun),
             IsConfirmed = typed.GetValue(_yes),
             SafetyCopy = typed.GetValue(_copy),
@@ -143,6 +146,14 @@ internal sealed class RestoreFlags
         if (request.FindProblem() is { } problem)
         {
             throw problem;
+        }
+
+        if (request.Accounts == AccountSource.Replace && run.Credential?.Kind != LoginKind.Secret)
+        {
+            throw Failure.Usage(
+                "--accounts replace requires the cluster secret, because it removes the current users",
+                "add --secret-file FILE"
+            );
         }
 
         // Exit codes are frozen, so an existing destination (6) takes precedence over an invalid restore point (2).
@@ -179,7 +190,8 @@ internal sealed class RestoreFlags
             null or "newest" => AccountSource.Newest,
             "restore-point" => AccountSource.RestorePoint,
             "none" => AccountSource.None,
-            _ => throw Failure.Usage($"--accounts: expected newest, restore-point or none, found '{text}'"),
+            "replace" => AccountSource.Replace,
+            _ => throw Failure.Usage($"--accounts: expected newest, restore-point, replace or none, found '{text}'"),
         };
 
     private static RestoreSource Classify(string source, bool hasArchiveFlag, bool hasDestination) =>

@@ -21,11 +21,6 @@ internal static class RestoreProcedure
             scope.ApplicationBytes,
             cancellation
         );
-        if (safety is not null && request.IsDecrypted && !request.Encrypts)
-        {
-            run.Warn("warning: unlike the backup, the safety copy isn't encrypted unless you add --encrypt");
-        }
-
         string plan = target.DescribePlan(safety) + space.Describe() + scope.Report.Describe(isPlan: true);
         if (request.IsDryRun)
         {
@@ -68,7 +63,7 @@ internal static class RestoreProcedure
     private static string DescribeUndo(Invocation run, RestoreRequest request, string arguments)
     {
         string key = run.Typed.GetValue(EncryptionFlags.Key) is { } path ? $" --archive-key {ShellWord.Of(path)}" : "";
-        string encryption = request.Encrypts ? $" --encrypt{key}" : "";
+        string encryption = request.Encrypts ? key : "";
         return $"to undo: {run.Terminal.Name} restore {arguments}{encryption}{run.Seeds.CommandSuffix}\n";
     }
 

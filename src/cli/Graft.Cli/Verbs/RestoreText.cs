@@ -45,17 +45,12 @@ internal static class RestoreText
         };
 
     /// <summary>Returns the error for an unconfirmed restore, or null if it needs no confirmation.</summary>
-    internal static Failure? Confirmation(IReadOnlyList<string> tables, bool isOther) =>
-        tables.Count == 0 && !isOther
+    internal static Failure? Confirmation(IReadOnlyList<string> tables, string? mismatch) =>
+        tables.Count == 0 && mismatch is null
             ? null
             : new Failure(FailureCode.Refused, "replacing all data requires confirmation")
             {
-                Facts =
-                [
-                    isOther
-                        ? OtherDatabase
-                        : $"the cluster has {Words.Count(tables.Count, "table")}: {Abbreviate(tables)}",
-                ],
+                Facts = [mismatch ?? $"the cluster has {Words.Count(tables.Count, "table")}: {Abbreviate(tables)}"],
             };
 
     internal static string Json(

@@ -11,6 +11,8 @@ internal static class RestoreVerb
             [
                 "graft restore orders.db --dry-run",
                 "graft restore orders.db",
+                "graft restore nightly.enc --all --archive-key backup.key",
+                "graft restore shop.db --as shop-copy",
                 "graft restore s3://acme/graft --before 48214 --to orders.db",
                 "graft restore s3://acme/graft --database shop",
                 "graft restore s3://acme/graft --all",
@@ -21,7 +23,9 @@ internal static class RestoreVerb
                 "archive into a new cluster also restores the users, tokens, settings and",
                 "webhooks. The restored webhooks are paused until you resume them. Users and",
                 "tokens are restored only if the nodes run with --secret-file. If the cluster",
-                "already has users, its users and tokens are left unchanged. Before you restore,",
+                "already has users, its users and tokens are left unchanged. An encrypted file",
+                "from graft backup --all restores the same items, except for webhooks.",
+                "If a key is configured, the safety copy is encrypted. Before you restore,",
                 "stop all applications that write to the cluster, because any write made before",
                 "the restore completes is lost.",
                 "When you restore from an archive, graft restore uses the latest restore point by",
@@ -94,7 +98,12 @@ internal static class RestoreVerb
                 _ => RestoreProcedure.RunAsync(
                     run,
                     request,
-                    new DatabaseRestore(run, request, archive, item: null),
+                    new DatabaseRestore(
+                        run,
+                        request,
+                        archive,
+                        request.Kind == RestoreSource.BundledDatabase ? RestoreItem.ReadBackup(run, request)[0] : null
+                    ),
                     cancellation
                 ),
             }

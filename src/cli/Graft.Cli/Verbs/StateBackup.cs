@@ -69,10 +69,6 @@ internal static class StateBackup
                 }
             );
         }
-        catch (OperationCanceledException)
-        {
-            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted; nothing was written"));
-        }
         finally
         {
             foreach (string left in new[] { partial, best }.Where(File.Exists))

@@ -112,7 +112,17 @@ internal static class TargetResolver
         }
 
         bool isApplication = request.Kind == RestoreSource.EncryptedApplication;
-        run = isApplication ? run.ForDatabase(null) : (await ForReadAsync(run, cancellation)).Run;
+        try
+        {
+            run = isApplication ? run.ForDatabase(null) : (await ForReadAsync(run, cancellation)).Run;
+        }
+        catch (FailureException absent)
+            when (absent.Failure.Code == FailureCode.Refused && request.Kind == RestoreSource.BundledDatabase)
+        {
+            // Creating the database needs an administrator, whereas its own accounts may replace an existing one.
+            return new(TargetKind.Cluster, run);
+        }
+
         if (run.IsDatabaseSelected && request.Selection.Root is null)
         {
             return new(TargetKind.Database, run);

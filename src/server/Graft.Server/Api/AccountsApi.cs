@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Graft.Archive;
 using Graft.Network;
 using Graft.Sqlite;
 using Microsoft.AspNetCore.Http;
@@ -9,8 +10,8 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server;
 
 /// <summary>
-/// Manages users and tokens: <c>/api/v1/users</c> and <c>/api/v1/tokens</c>. Never returns the verifier of a password
-/// or token.
+/// Manages users and tokens: <c>/api/v1/users</c> and <c>/api/v1/tokens</c>. Only <see cref="ExportAsync"/> returns the
+/// verifiers of passwords and tokens.
 /// </summary>
 internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, TimeProvider time)
 {
@@ -18,6 +19,25 @@ internal sealed class AccountsApi(ClusterView cluster, ISqlDatabase database, Ti
     private const int AttemptsMax = 5;
 
     private static readonly TimeSpan TokenLifetime = TimeSpan.FromDays(90);
+
+    /// <summary>Sends the users and tokens with their verifiers, for an encrypted backup.</summary>
+    internal async Task ExportAsync(RequestContext exchange)
+    {
+        AccountList? list = exchange.Parameters.Has("noleader")
+            ? database.Machine?.Accounts
+            : await ReadAsync(exchange);
+        if (list is null || database.Machine is { KnowsAccounts: false })
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status503ServiceUnavailable,
+                "this node can't read its accounts; send the request to another node"
+            );
+        }
+
+        exchange.Response.Headers.CacheControl = "no-store";
+        string accounts = Encoding.UTF8.GetString(new ClusterMetadata(list).Encode());
+        await RespondAsync(exchange, new JsonObject { ["accounts"] = accounts });
+    }
 
     internal async Task ListUsersAsync(RequestContext exchange)
     {

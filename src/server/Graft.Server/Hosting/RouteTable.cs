@@ -312,6 +312,12 @@ internal static class RouteTable
                 Post = new ReplicationApi(database).ChangeAsync,
                 PostOptions = RouteOptions.Planned,
             },
+            new Route("/api/v1/accounts", RequiredPermission.Administrator)
+            {
+                Get = accounts.ExportAsync,
+                GetOptions = RouteOptions.ExportAccounts,
+                IsBackup = true,
+            },
             new Route("/api/v1/users", RequiredPermission.Administrator)
             {
                 Get = accounts.ListUsersAsync,

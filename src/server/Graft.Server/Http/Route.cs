@@ -16,7 +16,7 @@ internal sealed record Route(string Path, RequiredPermission Needs, bool IsPrefi
     /// </summary>
     internal bool IsStream { get; init; }
 
-    /// <summary>Whether <see cref="Get"/> returns a copy of all data, and is therefore audited.</summary>
+    /// <summary>Whether <see cref="Get"/> returns a copy of all data or accounts, and is therefore audited.</summary>
     internal bool IsBackup { get; init; }
 
     internal Func<RequestContext, Task>? Post { get; init; }

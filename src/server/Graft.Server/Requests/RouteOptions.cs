@@ -59,6 +59,8 @@ internal static class RouteOptions
     // A dump always preserves rowids.
     internal static OptionTable Dump { get; } = new(NoLeader, Partial, Ignored("preserve_row_ids"));
 
+    internal static OptionTable ExportAccounts { get; } = new(NoLeader);
+
     internal static OptionTable ConfirmBackup { get; } =
         new(Text("confirm", "The value of confirm in the download from this node."));
 

@@ -159,10 +159,11 @@ public sealed class NamedRestoreTests : IDisposable
         await using (await StartAsync("old", archive: null))
         {
             await CreateAsync("shop", "ann");
-            TestTerminal partial = await RunAsync("backup", one, "-q");
+            TestTerminal partial = await ExpectAsync(FailureCode.Incomplete, "backup", one, "-q");
             Assert.Contains("omits: shop", partial.Talk, StringComparison.Ordinal);
             await RunAsync("backup", one, "--force", "--database-id", $"{Find("shop").Id.Value}");
-            Assert.Empty((await RunAsync("backup", all, "--all", "-q")).Talk);
+            TestTerminal complete = await RunAsync("backup", all, "--all", "-q");
+            Assert.Matches("^warning: the backup has no accounts [^\n]+\n$", complete.Error);
             await ExpectAsync(FailureCode.Refused, "restore", all, "--all", "--yes");
         }
 

@@ -43,10 +43,15 @@ internal sealed class CombinedAudit(CombinedRun run, CombinedCluster cluster)
     /// <summary>Describes the accounts, webhooks and settings, which a restore from an archive promises.</summary>
     private static List<string> MetadataOf(SqliteStateMachine machine) =>
         [
-            .. machine.Accounts.Accounts.Values.Select(AccountCodec.ToText),
-            .. machine.Accounts.Tokens.Values.Select(AccountCodec.ToText),
+            .. AccountsOf(machine),
             .. machine.Webhooks.Current.Select(static each => $"webhook {each.Name} {each.Url} {each.Secret}"),
             .. SettingsOf(machine),
+        ];
+
+    private static List<string> AccountsOf(SqliteStateMachine machine) =>
+        [
+            .. machine.Accounts.Accounts.Values.Select(AccountCodec.ToText),
+            .. machine.Accounts.Tokens.Values.Select(AccountCodec.ToText),
         ];
 
     /// <summary>Describes the settings, which a restore from a backup directory promises too.</summary>
@@ -59,7 +64,10 @@ internal sealed class CombinedAudit(CombinedRun run, CombinedCluster cluster)
         await target.StartAsync();
         string directory = run.PathOf("backup");
 
-        await cluster.RunWithTokenAsync(backupToken, ["backup", directory, "--all", .. run.EncryptFlags]);
+        // Only an encrypted backup with the secret includes the accounts.
+        bool hasAccounts = run.Has(Feature.Encryption) && run.Random.Next(0, 2) == 0;
+        string[] backup = ["backup", directory, "--all", .. run.KeyFlags];
+        await cluster.RunWithTokenAsync(hasAccounts ? null : backupToken, backup);
         if (run.Has(Feature.Encryption))
         {
             await target.ExpectAsync(DocumentedRefusal.MissingKey, "restore", directory, "--all");
@@ -71,8 +79,10 @@ internal sealed class CombinedAudit(CombinedRun run, CombinedCluster cluster)
 
         foreach (AuditedDatabase database in databases)
         {
-            await CompareAsync(database, target, SettingsOf);
-            Assert.Empty((await target.FindAsync(database.Name)).Machine.Accounts.Accounts);
+            await CompareAsync(database, target, machine =>
+                [.. hasAccounts ? AccountsOf(machine) : [], .. SettingsOf(machine)]
+            );
+            Assert.True(hasAccounts || (await target.FindAsync(database.Name)).Machine.Accounts.Accounts.IsEmpty);
             await CheckDumpAsync(database, target);
         }
     }

@@ -91,7 +91,7 @@ public sealed class ApplicationRestoreTests
         );
 
         await node.RestoreAsync(node.PathOf("in"));
-        await node.RunAsync("backup", node.PathOf("copy.db"));
+        await node.RunAsync(FailureCode.Incomplete, "backup", node.PathOf("copy.db"));
 
         Assert.Equal("1 2 3", await node.QueryAsync("SELECT n FROM t"));
         Assert.Equal("", Files(node));

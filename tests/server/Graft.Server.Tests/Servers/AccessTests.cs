@@ -77,6 +77,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData("GET", "/api/v1/users", null, "......a")]
     [InlineData("POST", "/api/v1/users", "{}", "......a")]
     [InlineData("DELETE", "/api/v1/users?name=nobody", null, "......a")]
+    [InlineData("GET", "/api/v1/accounts", null, "......a")]
     [InlineData("GET", "/api/v1/tokens", null, "......a")]
     [InlineData("POST", "/api/v1/tokens", "{}", "......a")]
     [InlineData("DELETE", "/api/v1/tokens?id=0", null, "......a")]

@@ -105,7 +105,7 @@ export default function backups(page) {
           'div.columns',
           panel(
             'Download a backup',
-            h('p', 'A consistent copy of the whole database in one file. Writes continue during the backup.'),
+            h('p', 'A consistent, unencrypted copy of this database in one file. Writes continue meanwhile.'),
             h(
               'dl.facts',
               !isApplication && [h('dt', 'Estimated size'), h('dd', size(bytes))],
@@ -145,11 +145,9 @@ export default function backups(page) {
               'details',
               h('summary', 'Schedule nightly backups'),
               h('p', "Nodes don't store these backups. Download one with this command, and keep it off the cluster:"),
-              command(`graft backup orders-$(date +%F).db ${target()}`),
+              command(`graft backup graft-$(date +%F) ${target()}`),
               h('p', 'On Linux, add this line with ', h('code', 'crontab -e'), ' to run it every night at 03:17:'),
-              command(
-                `17 3 * * * graft backup $HOME/orders-$(date +\\%F).db ${target()}`,
-              ),
+              command(`17 3 * * * graft backup $HOME/graft-$(date +\\%F) ${target()}`),
             ),
           ),
           isApplication && applicationPanel(servingNode()?.address ?? location.host),
@@ -200,7 +198,7 @@ function applicationPanel(node) {
   );
 }
 
-/** Returns the options that make a command act on this cluster and database. */
+/** Returns the options that make a command act on the selected database, or else on the whole cluster. */
 function target() {
-  return `-c ${servingNode()?.address ?? location.host}${databaseFlag}`;
+  return `-c ${servingNode()?.address ?? location.host}${databaseFlag || ' --all'}`;
 }
