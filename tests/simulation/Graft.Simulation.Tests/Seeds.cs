@@ -29,6 +29,7 @@ internal static class Seeds
         (1427, "a late message from the leader's previous incarnation woke a follower, but not the leader"),
         (1930, "a new leader that was replicating 15,000 entries of earlier terms was taken for no leader"),
         (741, "the same, with a window of one entry on a lossy network"),
+        (301078, "the same, where the leader's waits to resend lost messages added up to the limit"),
     ];
 
     /// <summary>Seeds of the SQLite layer, each with the simulated seconds needed to reach its failure.</summary>

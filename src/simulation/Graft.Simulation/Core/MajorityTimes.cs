@@ -8,7 +8,7 @@ internal sealed class MajorityTimes
     private readonly long[] _openSince = new long[World.SlotsMax * World.SlotsMax];
     private readonly List<(long From, long To)> _catchUps = [];
     private (Term Term, LogIndex Stored)? _highest;
-    private long? _backlogAt;
+    private long? _advancedAt;
 
     /// <summary>The last time that a leader was seen with a committed entry of its own term.</summary>
     internal long LedAt { get; set; }
@@ -23,23 +23,28 @@ internal sealed class MajorityTimes
     internal long OpenSince(int from, int to) => _openSince[(from * World.SlotsMax) + to];
 
     /// <summary>
-    /// Records how much of a new leader's backlog a quorum has stored. If that index has advanced under the same leader
-    /// since the previous call, the interval counts as catch-up.
+    /// Records how much of a new leader's backlog a quorum has stored. The time between two advances of that index
+    /// under the same leader counts as catch-up.
     /// </summary>
+    /// <remarks>
+    /// Each lost message pauses replication until the leader resends it, so the sum of the pauses grows with the
+    /// backlog and has no bound. A pause that hasn't ended still counts as time without a leader.
+    /// </remarks>
     internal void RecordBacklog((Term Term, LogIndex Stored)? backlog, long time)
     {
-        if (backlog is { } after)
+        if (backlog is not { } after)
         {
-            // Entries that are stored again after a truncation are no progress.
-            bool isSameTerm = _highest?.Term == after.Term;
-            if (!isSameTerm || after.Stored > _highest!.Value.Stored)
-            {
-                _catchUps.AddRange(isSameTerm && _backlogAt is { } from ? [(from, time)] : []);
-                _highest = after;
-            }
+            _advancedAt = null;
+            return;
         }
 
-        _backlogAt = backlog is null ? null : time;
+        // Entries that are stored again after a truncation are no progress.
+        bool isSameTerm = _highest?.Term == after.Term;
+        if (!isSameTerm || after.Stored > _highest!.Value.Stored)
+        {
+            _catchUps.AddRange(isSameTerm && _advancedAt is { } from ? [(from, time)] : []);
+            (_highest, _advancedAt) = (after, time);
+        }
     }
 
     /// <summary>Moves the start of a period that ends now back by the catch-up time within that period.</summary>
