@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Graft;
 
 /// <summary>Sets a key, or removes the key if <paramref name="Value"/> is null.</summary>
@@ -44,7 +43,7 @@ internal sealed class Store : IStateMachine<Change, Outcome>
 
     public Entry? Find(string key) => _entries.GetValueOrDefault(key);
 
-    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, _entries);
+    public void Save(Stream snapshot) => JsonSnapshot.Save(snapshot, _entries);
 
-    public void Load(Stream snapshot) => _entries = JsonSerializer.Deserialize<Dictionary<string, Entry>>(snapshot)!;
+    public void Load(Stream snapshot) => _entries = JsonSnapshot.Load<Dictionary<string, Entry>>(snapshot);
 }

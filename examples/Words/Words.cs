@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Graft;
 
 /// <summary>A command that adds a word.</summary>
@@ -30,11 +29,11 @@ internal sealed class Words : IStateMachine<Say, int>, IRemoteQueries<AskLongest
         return new Heard(_count, [.. sorted.Take(query.Words)]);
     }
 
-    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, new Heard(_count, [.. _words]));
+    public void Save(Stream snapshot) => JsonSnapshot.Save(snapshot, new Heard(_count, [.. _words]));
 
     public void Load(Stream snapshot)
     {
-        Heard heard = JsonSerializer.Deserialize<Heard>(snapshot)!;
+        Heard heard = JsonSnapshot.Load<Heard>(snapshot);
         (_count, _words) = (heard.Count, [with(StringComparer.Ordinal), .. heard.Longest]);
     }
 }

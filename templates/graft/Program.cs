@@ -19,9 +19,9 @@ class Counter : IStateMachine<Add, long>
 
     public long Apply(Add command, AppliedAt at) => _total += command.Amount;
 
-    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, _total, Json.Default.Int64);
+    public void Save(Stream snapshot) => JsonSnapshot.Save(snapshot, _total, Json.Default.Int64);
 
-    public void Load(Stream snapshot) => _total = JsonSerializer.Deserialize(snapshot, Json.Default.Int64);
+    public void Load(Stream snapshot) => _total = JsonSnapshot.Load(snapshot, Json.Default.Int64);
 }
 
 // Generates the JSON code at build time, so that the application can be trimmed and published with Native AOT.

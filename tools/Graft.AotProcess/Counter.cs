@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Graft.AotProcess;
@@ -31,9 +30,9 @@ internal sealed class Counter : IStateMachine<Add, long>, IRemoteQueries<Times, 
 
     public long Answer(Times query) => _total * query.Factor;
 
-    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, _total, CounterJson.Default.Int64);
+    public void Save(Stream snapshot) => JsonSnapshot.Save(snapshot, _total, CounterJson.Default.Int64);
 
-    public void Load(Stream snapshot) => _total = JsonSerializer.Deserialize(snapshot, CounterJson.Default.Int64);
+    public void Load(Stream snapshot) => _total = JsonSnapshot.Load(snapshot, CounterJson.Default.Int64);
 }
 
 [JsonSerializable(typeof(Add))]

@@ -163,7 +163,7 @@ internal sealed class JsonContract
         "IL2075",
         Justification = "Auto-properties are also recognized without the backing field."
     )]
-    private static bool IsStored(PropertyInfo? property) =>
+    internal static bool IsStored(PropertyInfo? property) =>
         property?.GetMethod?.IsDefined(typeof(CompilerGeneratedAttribute)) == true
         || property?.DeclaringType?.GetField(
             $"<{property.Name}>k__BackingField",

@@ -101,7 +101,15 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
             ICollection or IReadOnlyCollection<object> => (IEnumerable)sent,
             _ => null,
         };
-        IList? back = sent is IList ? read as IList : null;
+        IList? back = (sent, read) switch
+        {
+            (IList, IList list) => list,
+            (IDictionary keyed, IDictionary found) => keyed
+                .Keys.Cast<object>()
+                .Select(key => found.Contains(key) ? found[key] : null)
+                .ToArray(),
+            _ => null,
+        };
         int position = 0;
         foreach (object? value in values ?? Array.Empty<object>())
         {

@@ -49,6 +49,8 @@ internal sealed class SampledStream(Stream source) : PlainStream
         return names;
     }
 
+    internal void DiscardSample() => _sample.SetLength(0);
+
     public override int Read(Span<byte> buffer)
     {
         int read = source.Read(buffer);

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Graft.Guide.Tests;
@@ -32,9 +31,9 @@ class Bank : IStateMachine<BankCommand, Receipt>
         return new Receipt(Accepted: true, balance, at.Time);
     }
 
-    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, _balances);
+    public void Save(Stream snapshot) => JsonSnapshot.Save(snapshot, _balances);
 
-    public void Load(Stream snapshot) => _balances = JsonSerializer.Deserialize<Dictionary<string, long>>(snapshot)!;
+    public void Load(Stream snapshot) => _balances = JsonSnapshot.Load<Dictionary<string, long>>(snapshot);
 }
 
 // The first version was: record Payment(long Amount, string Note).

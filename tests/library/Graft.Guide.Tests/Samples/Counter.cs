@@ -15,9 +15,9 @@ class Counter : IStateMachine<Add, long>, IRemoteQueries<Times, long>
 
     public long Answer(Times query) => Total * query.Factor;
 
-    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, Total);
+    public void Save(Stream snapshot) => JsonSnapshot.Save(snapshot, Total);
 
-    public void Load(Stream snapshot) => Total = JsonSerializer.Deserialize<long>(snapshot);
+    public void Load(Stream snapshot) => Total = JsonSnapshot.Load<long>(snapshot);
 }
 
 [JsonSourceGenerationOptions(JsonSerializerDefaults.Web)] // the format of the other overload, and of clients

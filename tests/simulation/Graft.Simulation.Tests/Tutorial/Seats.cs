@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Graft;
 
 namespace Theatre;
@@ -16,7 +15,7 @@ internal sealed class Seats : IStateMachine<Reserve, string>
             ? $"{command.Seat} is yours"
             : $"{command.Seat} is {_guests[command.Seat]}'s";
 
-    public void Save(Stream snapshot) => JsonSerializer.Serialize(snapshot, _guests);
+    public void Save(Stream snapshot) => JsonSnapshot.Save(snapshot, _guests);
 
-    public void Load(Stream snapshot) => _guests = JsonSerializer.Deserialize<Dictionary<string, string>>(snapshot)!;
+    public void Load(Stream snapshot) => _guests = JsonSnapshot.Load<Dictionary<string, string>>(snapshot);
 }
