@@ -96,7 +96,7 @@ public sealed class GuideTests
 
     [Fact]
     [Trait("Tier", "All")]
-    public void A_shard_is_linearizable_under_faults()
+    public async Task A_shard_is_linearizable_under_faults()
     {
         var simulation = new MachineSimulation(
             machine: () => new Shard(),
@@ -109,6 +109,7 @@ public sealed class GuideTests
         SimulationReport report = simulation.Run(seeds: 2);
 
         Assert.True(report.IsLinearizable, report.ToString());
+        await simulation.VerifySnapshotsAsync(seeds: 10);
     }
 
     private static string ReadWithoutIndentation(string path) =>

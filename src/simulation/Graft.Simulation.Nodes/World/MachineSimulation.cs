@@ -132,4 +132,25 @@ public sealed class MachineSimulation
 
         return report;
     }
+
+    /// <summary>
+    /// Verifies that a state machine that was restored from a snapshot returns the same results, for commands and for
+    /// reads, as one that replayed the log. This finds incomplete snapshots, and code that depends on the order of a
+    /// <see cref="HashSet{T}"/> or <see cref="Dictionary{TKey, TValue}"/>.
+    /// </summary>
+    /// <param name="seeds">
+    /// The number of seeds. Must be positive. Each applies 200 commands and restores about 20 snapshots. No cluster is
+    /// simulated, so a seed takes only milliseconds.
+    /// </param>
+    /// <param name="from">The first seed.</param>
+    /// <exception cref="CheckFailedException">A result differs. The message names the seed and the command.</exception>
+    public async Task VerifySnapshotsAsync(int seeds, ulong from = 1)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(seeds);
+        for (ulong seed = from; seed - from < (ulong)seeds; seed = unchecked(seed + 1))
+        {
+            await using var check = new SnapshotCheck(_machine, seed);
+            await check.RunAsync(_command, Query);
+        }
+    }
 }
