@@ -17,7 +17,7 @@ internal sealed class GraftJsonNode : ILibraryNode
     internal static async Task<ILibraryNode> StartAsync(NodeSetup setup)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
-        builder.Configuration.AddInMemoryCollection();
+        builder.Configuration.AddInMemoryCollection().AddEnvironmentVariables();
         builder.Configuration["Graft:DataDirectory"] = setup.Directory;
         builder.Configuration["Graft:Listen"] = NodeSetup.AddressOf(setup.Port);
         if (setup.Index > 0)

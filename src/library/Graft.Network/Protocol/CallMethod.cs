@@ -167,4 +167,10 @@ internal static class CallMethod
     /// Only nodes may call this method.
     /// </summary>
     internal const ushort CheckDeleted = 47;
+
+    /// <summary>
+    /// Compares the checksums of two nodes' results. Request and response: see <c>ResultComparison</c>. Only nodes may
+    /// call this method.
+    /// </summary>
+    internal const ushort CompareResults = 48;
 }

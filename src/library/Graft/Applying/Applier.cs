@@ -73,6 +73,9 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// </summary>
     internal ApplyCrashMarker? CrashMarker { get; init; }
 
+    /// <summary>The checksums of the state machine's results, or null if they aren't compared.</summary>
+    internal ResultChecksums? Results { get; init; }
+
     /// <summary>Limits the restores that run at once, which need large buffers. Null for no limit.</summary>
     internal WorkSlots? RestoreSlots { get; init; }
 
@@ -413,6 +416,11 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 if (_effects.HasMissed)
                 {
                     break;
+                }
+
+                if (Results is { } results && !_host.MayBeWitness)
+                {
+                    results.Add(work.Outcomes, State.Skips);
                 }
 
                 // Send the responses before executing the next command.

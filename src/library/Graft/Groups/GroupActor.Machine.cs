@@ -13,6 +13,9 @@ internal sealed partial class GroupActor : IApplierHost
     /// <inheritdoc cref="ApplyPipeline.OnDisk"/>
     internal IDiskStateMachine? OnDisk => _apply.OnDisk;
 
+    /// <inheritdoc cref="Applier.Results"/>
+    internal ResultChecksums? Results { get; }
+
     void IApplierHost.Applied(ApplyWork work)
     {
         work.EndedAt = _services.Clock.Time.GetTimestamp();

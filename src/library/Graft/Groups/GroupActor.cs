@@ -85,6 +85,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             TrimsWholeBuffers = GroupNames.IsAssigned(Id),
         };
         var reader = new LogReader(services, Id, _inbox);
+        Results = settings.CompareResults ? ResultChecksums.For(machine) : null;
         var applier = new Applier(
             new MachineContext(options.Cluster, options.Node, Id),
             machine,
@@ -95,6 +96,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             ReplayedThrough = _core.CommitIndex,
             ReadsMax = settings.ReadsQueuedMax,
             RestoreSlots = services.LimitsOf(Id)?.Restores,
+            Results = Results,
             CrashMarker = crashMarker,
             Divergence = divergenceMarker,
             KeepsInitial = restored.Snapshot is null && restored.HardState.Log != LogKind.HeadersOnly,

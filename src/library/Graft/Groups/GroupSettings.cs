@@ -39,6 +39,9 @@ internal sealed record GroupSettings
     /// </summary>
     internal TimeSpan CompareInterval { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>Whether to keep checksums of the results, for comparison with other nodes.</summary>
+    internal bool CompareResults { get; init; }
+
     /// <summary>How far a leader's wall clock may be ahead of most voters' clocks.</summary>
     internal TimeSpan ClockBound { get; init; } = TimeSpan.FromSeconds(10);
 

@@ -17,6 +17,7 @@ internal sealed class HealthReport
         FormationRules.Rules,
         ScalingRules.Rules,
         StateRules.Rules,
+        ResultRules.Rules,
         DatabaseRules.Rules,
         VersionRules.Rules,
         ConversionRules.Rules,

@@ -135,6 +135,13 @@ public sealed class GraftOptions
         set => Node.OutagePatience = value;
     }
 
+    /// <inheritdoc cref="NodeOptions.CompareResults"/>
+    public bool CompareResults
+    {
+        get => Node.CompareResults;
+        set => Node.CompareResults = value;
+    }
+
     /// <inheritdoc cref="NodeOptions.ClockBound"/>
     public TimeSpan ClockBound
     {

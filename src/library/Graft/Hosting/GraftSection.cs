@@ -35,6 +35,7 @@ internal static class GraftSection
         Value(nameof(NodeOptions.SnapshotLogBytes), ReadInt64, static (node, value) => node.SnapshotLogBytes = value),
         Value(nameof(NodeOptions.TrailingEntries), ReadUInt64, static (node, value) => node.TrailingEntries = value),
         Time(nameof(NodeOptions.CompareInterval), static (node, value) => node.CompareInterval = value),
+        Flag(nameof(NodeOptions.CompareResults), static (node, value) => node.CompareResults = value),
         Time(nameof(NodeOptions.ClockBound), static (node, value) => node.ClockBound = value),
         Value(nameof(NodeOptions.SegmentBytes), ReadInt64, static (node, value) => node.SegmentBytes = value),
         Number(nameof(NodeOptions.LogCacheBytes), static (node, value) => node.LogCacheBytes = value),

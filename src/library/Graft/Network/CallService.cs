@@ -36,6 +36,9 @@ internal sealed class CallService(
     /// <summary>Serves <see cref="CallMethod.MemberVitals"/>.</summary>
     internal required Func<GroupActor, CallRequest, CancellationToken, Task<byte[]>> RelayVitals { private get; init; }
 
+    /// <summary>Serves <see cref="CallMethod.CompareResults"/>.</summary>
+    internal required Func<ReadOnlyMemory<byte>, byte[]> CompareResults { private get; init; }
+
     /// <summary>Changes the members of all groups.</summary>
     internal required Func<MembersRequest, TimeSpan, CancellationToken, Task<MembersChanged>> ChangeAllGroups
     {
@@ -157,6 +160,12 @@ internal sealed class CallService(
                     WriteReply.Encode(await change(request, cancellation))
                 ),
                 CallMethod.WriteLock => Done(await LockCall.ServeAsync(group, runtime.Clock, request)),
+                CallMethod.CompareResults when request.Caller.Node is not null => Done(
+                    CompareResults(request.Body)
+                ) with
+                {
+                    ChangedNothing = true,
+                },
                 CallMethod.Tell => HandleNotification(request),
                 _ => Failure(
                     ReplyStatus.Rejected,

@@ -76,13 +76,16 @@ public sealed partial class GraftNode : IAsyncDisposable
         Members = new ClusterMembership(runtime, network.Endpoint, _leaderRequests, options.DependentGroup, stopping);
         _leaderRequests.ChangeAllGroups = Members.ServeAsync;
         _priorities = new LeaderPlacement(runtime, network.Endpoint, options);
+        Results = new ResultComparison(runtime, network.Endpoint, stopping);
         var files = new FileFacts(runtime, options, seams);
         _reports = new MemberReports(runtime, network, _transport, seams.Vitals)
         {
             OnNotification = seams.Told,
             OwnName = () => Name,
             Supplement = vitals =>
-                files.AddAsync(_maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(vitals)))),
+                files.AddAsync(
+                    _maintenance!.Startup.Describe(Members.Describe(_priorities.Describe(Results.Describe(vitals))))
+                ),
         };
         var steps = StartupSteps.Of(runtime, network, options, _addresses, Handle, AskPeersAsync, isNewNode, stopping);
         _groupRequests = new(runtime, Group, options.DefaultTimeout, steps.Readiness.Declared.CheckHostsAsync);
@@ -109,6 +112,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         )
         {
             Startup = steps,
+            Results = Results,
             Unlisted = new UnlistedMembers(runtime, Members, joins, options.PeerList, AskPeersAsync, stopping),
         };
         _joiner = new ClusterJoiner(runtime, _addresses, _groupRequests, joins, search, _maintenance, options);
@@ -137,6 +141,8 @@ public sealed partial class GraftNode : IAsyncDisposable
     internal NamedGroups NamedGroups => field ??= new NamedGroups(_runtime, _groupRequests, Handle);
 
     internal HealthMonitor Health { get; }
+
+    internal ResultComparison Results { get; }
 
     /// <summary>Returns <see cref="NodeOptions.DependentGroup"/>, if that group exists on this node.</summary>
     internal GraftGroup? FindDependentGroup() =>
@@ -505,6 +511,7 @@ public sealed partial class GraftNode : IAsyncDisposable
             SnapshotLogBytes = _options.SnapshotLogBytes,
             TrailingEntries = _options.TrailingEntries,
             CompareInterval = _options.CompareInterval,
+            CompareResults = _options.CompareResults,
             ClockBound = _options.ClockBound,
             Formation = _maintenance.Startup.Formation is { IsForming: true } formation ? formation : null,
             OutageTimeout = _options.OutagePatience,
@@ -538,6 +545,7 @@ public sealed partial class GraftNode : IAsyncDisposable
                 Profile = _priorities.ProfileOf,
                 YieldLeadership = _priorities.YieldAsync,
                 RelayVitals = _reports.RelayAsync,
+                CompareResults = Results.Serve,
                 ChangeAllGroups = Members.ChangeAsync,
                 MayHaveNamedGroups = Members.MayHaveNamedGroupsAsync,
                 Router = _router,

@@ -39,6 +39,8 @@ internal sealed class NodeMaintenance(
 
     internal required UnlistedMembers Unlisted { private get; init; }
 
+    internal required ResultComparison Results { private get; init; }
+
     /// <summary>
     /// Starts determining which groups a corrupt log may have contained, and whether the restored groups still exist.
     /// Also starts the <see cref="Startup"/> steps, on which a join may depend.
@@ -90,6 +92,7 @@ internal sealed class NodeMaintenance(
         await _heldNames.Round;
         await membership.Round;
         await Unlisted.Round;
+        await Results.Round;
         await creating;
         await joining;
     }
@@ -121,6 +124,7 @@ internal sealed class NodeMaintenance(
 
             membership.Poll();
             Unlisted.Poll();
+            Results.Poll();
             _recording = _recording.IsCompleted ? runtime.RunUntilStopAsync(Startup.RecordContractsAsync) : _recording;
             await search.PollAsync();
             await Startup.Readiness.Origin.RecordAsync(isRetry: true, stopping);

@@ -265,6 +265,13 @@ public sealed class NodeOptions
     public TimeSpan CompareInterval { get; set; } = TimeSpan.FromMinutes(10);
 
     /// <summary>
+    /// Gets or sets whether nodes that run the same build compare checksums of their state machines' results. A
+    /// difference fails the health condition <c>results-differ</c>, but never halts a node. Set this to false if a
+    /// result contains something local, such as the node's name.
+    /// </summary>
+    public bool CompareResults { get; set; } = true;
+
+    /// <summary>
     /// Gets or sets how far this node's clock may be ahead of most voters' clocks. If its clock is further ahead, the
     /// node gives up leadership and logs event 1214. Command timestamps never decrease, so without this limit, one
     /// clock that is years ahead would make the timestamps wrong for years.

@@ -99,6 +99,9 @@ internal sealed partial class NodeEvents : Actor
             }
         );
 
+    internal void ResultsDiffer(NodeId peer, string entries) =>
+        Write(logger => Log.ResultsDiffer(logger, _node, peer, entries));
+
     internal void DiskFull(GroupId group) => Write(logger => Log.DiskFull(logger, _node, group));
 
     internal void DiskHealed(GroupId group) => Write(logger => Log.DiskHealed(logger, _node, group));
@@ -366,6 +369,14 @@ internal sealed partial class NodeEvents : Actor
 
         [LoggerMessage(1102, LogLevel.Error, "{Reason}")]
         internal static partial void Differs(ILogger logger, string reason);
+
+        [LoggerMessage(
+            1103,
+            LogLevel.Error,
+            "{Node} and {Peer} returned different results for {Entries}, so their states may have diverged. "
+                + "See 'graft help embedded-nodes'."
+        )]
+        internal static partial void ResultsDiffer(ILogger logger, NodeId node, NodeId peer, string entries);
 
         [LoggerMessage(1201, LogLevel.Information, "{Node} leads {Group} in {Term}.")]
         internal static partial void Leads(ILogger logger, NodeId node, GroupId group, Term term);

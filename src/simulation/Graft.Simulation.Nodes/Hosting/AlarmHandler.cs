@@ -35,6 +35,9 @@ internal sealed class AlarmHandler(
         }
     }
 
+    /// <summary>Fails the run, because no injected fault changes the result of an entry.</summary>
+    internal void OnResultsDiffer(string message) => loop.Fail($"unexpected alert: {message}");
+
     internal void OnAlarm(SimulatedNode node, GroupAlarm alarm)
     {
         // Until the current turn ends, a process that died in a disk call may still see that call fail and raise an

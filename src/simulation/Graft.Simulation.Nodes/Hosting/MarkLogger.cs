@@ -10,6 +10,9 @@ internal sealed class MarkLogger(Action<string> count, Action<string>? trace) : 
     /// <summary>Receives the exception of each failed snapshot.</summary>
     internal Action<Exception>? OnSnapshotFailed { get; init; }
 
+    /// <summary>Receives the message of each difference between this node's results and another's.</summary>
+    internal Action<string>? OnResultsDiffer { get; init; }
+
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
@@ -28,6 +31,10 @@ internal sealed class MarkLogger(Action<string> count, Action<string>? trace) : 
         if (eventId.Name == "SnapshotFailed" && exception is not null)
         {
             OnSnapshotFailed?.Invoke(exception);
+        }
+        else if (eventId.Name == "ResultsDiffer")
+        {
+            OnResultsDiffer?.Invoke(formatter(state, exception));
         }
     }
 }

@@ -38,6 +38,7 @@ internal sealed class NodeConfigurator(
             Logger = new MarkLogger(log.Mark, log.IsTracing ? line => log.Trace(process.Name, line) : null)
             {
                 OnSnapshotFailed = failure => alarms.OnSnapshotFailed(node, failure),
+                OnResultsDiffer = alarms.OnResultsDiffer,
             },
             OnAlarm = alarm => alarms.OnAlarm(node, alarm),
         };

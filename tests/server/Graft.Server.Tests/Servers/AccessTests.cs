@@ -192,6 +192,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.Activity, ".....a")]
     [InlineData(CallMethod.Databases, ".....a")]
     [InlineData(CallMethod.CheckDeleted, ".....a")]
+    [InlineData(CallMethod.CompareResults, ".....a")]
     [InlineData(CallMethod.Read, ".r.bta")]
     [InlineData(CallMethod.Write, "..wbta")]
     public async Task The_client_protocol_enforces_permissions(ushort method, string expected)
