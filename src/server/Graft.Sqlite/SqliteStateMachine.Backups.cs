@@ -68,8 +68,7 @@ public sealed partial class SqliteStateMachine
         );
 
     /// <summary>
-    /// Writes this node's current database as an SQL script, like the <c>sqlite3</c> shell's <c>.dump</c>. Data that
-    /// SQL cannot represent is listed in comments.
+    /// Writes this node's current database as an SQL script, like the <c>sqlite3</c> shell's <c>.dump</c>.
     /// </summary>
     /// <param name="target">The destination stream, which receives UTF-8.</param>
     /// <param name="tables">
