@@ -175,7 +175,10 @@ public sealed class ChartTests : IDisposable
         Assert.Contains($":{768 << 20}", settings, StringComparison.Ordinal);
         Assert.Contains("\"retention_days\":7", settings, StringComparison.Ordinal);
         await pods.ExecAsync(1, "graft archive verify \"$GRAFT_ARCHIVE\"");
-        await pods.ExecAsync(1, "GRAFT_ARCHIVE_KEY= graft archive \"$GRAFT_ARCHIVE\" 2>&1 | grep -e --archive-key");
+        await pods.ExecAsync(
+            1,
+            "env -u GRAFT_ARCHIVE_KEY graft archive \"$GRAFT_ARCHIVE\" 2>&1 | grep -e --archive-key"
+        );
 
         await pods.StopAsync(0);
         await pods.ExecAsync(1, "until graft status | grep -q '2/3 voters up'; do sleep 0.2; done");

@@ -90,7 +90,7 @@ internal sealed record AuthFile(
             _ => null,
         };
 
-    // As in Go's encoding/json, names are case-insensitive, the last value counts, and null is no value.
+    // As in Go's encoding/json, names are case-insensitive, the last value counts, and null is ignored.
     private static JsonElement? Find(JsonElement user, string entry, string name, JsonValueKind kind)
     {
         JsonElement value =

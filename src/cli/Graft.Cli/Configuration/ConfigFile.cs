@@ -81,17 +81,31 @@ internal sealed class ConfigFile
             throw Failure.Usage($"{name}: invalid YAML: check for an unclosed bracket");
         }
 
-        if (yaml.Documents is [{ RootNode: YamlMappingNode root }])
+        // Settings after an empty document were once ignored, so applying them now would be a silent change too.
+        if (yaml.Documents.Skip(1).FirstOrDefault(static each => !IsEmpty(each)) is { } later)
+        {
+            throw file.Invalid(
+                later.RootNode,
+                "the settings must be in the file's first YAML document; remove the '---' line above them"
+            );
+        }
+
+        if (yaml.Documents is [{ RootNode: YamlMappingNode root }, ..])
         {
             file.ReadRoot(root);
         }
-        else if (yaml.Documents.Count > 0 && yaml.Documents[0].RootNode is not YamlScalarNode { Value: null or "" })
+        else if (yaml.Documents is [var first, ..] && !IsEmpty(first))
         {
-            throw file.Invalid(yaml.Documents[0].RootNode, "expected a mapping of settings, such as 'timeout: 5s'");
+            throw file.Invalid(first.RootNode, "expected a mapping of settings, such as 'timeout: 5s'");
         }
 
         return file;
     }
+
+    /// <summary>Whether YAML reads a value as null unless it is quoted.</summary>
+    internal static bool IsNull(string? text) => text is "~" or "null" or "Null" or "NULL";
+
+    private static bool IsEmpty(YamlDocument document) => document.RootNode is YamlScalarNode { Value: null or "" };
 
     private void ReadRoot(YamlMappingNode root)
     {
@@ -188,7 +202,10 @@ internal sealed class ConfigFile
             );
         }
 
-        string text = TextOf(value, name);
+        string text =
+            value is YamlSequenceNode list && (list.Children.Count < 2 || SettingCatalog.Lists.Contains(setting))
+                ? string.Join(',', list.Children.Select(each => TextOf(each, name)))
+                : TextOf(value, name);
         if (setting.IsSwitch)
         {
             text = string.IsNullOrWhiteSpace(text)
@@ -205,11 +222,16 @@ internal sealed class ConfigFile
     private string TextOf(YamlNode value, string name) =>
         value switch
         {
-            YamlScalarNode scalar => scalar.Value ?? "",
-            YamlSequenceNode list when list.Children.All(static each => each is YamlScalarNode) => string.Join(
-                ',',
-                list.Children.Cast<YamlScalarNode>().Select(static each => each.Value)
+            { Tag.IsLocal: true } => throw Invalid(
+                value,
+                $"{name}: the YAML tag {value.Tag} isn't supported; write out the value"
             ),
+            YamlScalarNode { Style: ScalarStyle.Plain } scalar when IsNull(scalar.Value) => throw Invalid(
+                value,
+                $"{name}: YAML's null isn't supported; remove the setting, or write '{scalar.Value}' in quotes if you "
+                    + "mean that text"
+            ),
+            YamlScalarNode scalar => scalar.Value ?? "",
             _ => throw Invalid(value, $"{name}: expected a single value"),
         };
 

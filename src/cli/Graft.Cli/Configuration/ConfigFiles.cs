@@ -62,7 +62,8 @@ internal static class ConfigFiles
             ? $"~{path[home.Length..]}"
             : path;
 
-    private static string? HomeOf(Terminal terminal) =>
+    /// <summary>Returns the user's home directory, or null if it is unknown.</summary>
+    internal static string? HomeOf(Terminal terminal) =>
         terminal.Variable("HOME") is { Length: > 0 } home ? home
         : terminal.Variable("USERPROFILE") is { Length: > 0 } profile ? profile
         : null;

@@ -52,7 +52,7 @@ internal static class ContextEditor
     {
         var yaml = new YamlStream();
         yaml.Load(new StringReader(text));
-        return yaml.Documents is [{ RootNode: YamlMappingNode root }] ? root : null;
+        return yaml.Documents is [{ RootNode: YamlMappingNode root }, ..] ? root : null;
     }
 
     internal static (YamlNode Key, YamlNode Value)? Find(YamlMappingNode mapping, string name)
@@ -84,7 +84,18 @@ internal static class ContextEditor
         return Join(lines);
     }
 
-    private static string Append(string text, string[] more) => Join([.. Lines(text), .. more]);
+    // The new lines must precede any marker that ends the document with the settings.
+    private static string Append(string text, string[] more)
+    {
+        List<string> lines = Lines(text);
+        int end = RootOf(text) is { } root
+            ? lines.FindIndex(Math.Min((int)root.Start.Line, lines.Count), static line =>
+                line.TrimEnd() is "---" or "..."
+            )
+            : -1;
+        lines.InsertRange(end < 0 ? lines.Count : end, more);
+        return Join(lines);
+    }
 
     private static List<string> Lines(string text) => text.Length == 0 ? [] : [.. text.TrimEnd('\n').Split('\n')];
 
@@ -95,6 +106,7 @@ internal static class ContextEditor
     {
         bool isPlain =
             value.Length > 0
+            && !ConfigFile.IsNull(value)
             && !value.EndsWith(':')
             && (char.IsAsciiLetterOrDigit(value[0]) || value[0] == '/')
             && value.All(static letter =>

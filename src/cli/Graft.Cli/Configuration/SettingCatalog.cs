@@ -580,6 +580,21 @@ internal static class SettingCatalog
 
     internal static Setting? Find(string key) => Array.Find(All, setting => setting.Key == key);
 
+    /// <summary>
+    /// Returns the protective settings: those without which a node or command would silently lose protection or data,
+    /// or use another cluster or directory. A template with an unset variable must not turn them off.
+    /// </summary>
+    internal static Setting[] ProtectiveFor(SettingUse use)
+    {
+        Setting[] ofAll = [Cluster, Tls, Authority, Certificate, ArchiveKey];
+        return use == SettingUse.Nodes
+            ? [.. ofAll, SecretFile, RequireCertificate, Page, Data, Machine, Archive, ArchiveDays]
+            : ofAll;
+    }
+
+    /// <summary>The settings whose value is a comma-separated list.</summary>
+    internal static Setting[] Lists => [Cluster, Extension, AllowHost, AllowOrigin, WebhookHost, TrustProxy];
+
     /// <summary>The settings that name a file with a secret.</summary>
     internal static Setting[] SecretFiles => [TokenFile, PasswordFile, SecretFile, Key, ArchiveKey];
 }

@@ -9,12 +9,6 @@ internal static class SettingEditor
     /// <returns>The new text, or null if the edit would affect anything else, as with a YAML alias.</returns>
     internal static string? TrySet(string text, string key, string value)
     {
-        // Decoding has replaced bytes that aren't UTF-8, so they can't be written back.
-        if (text.Contains('\uFFFD', StringComparison.Ordinal))
-        {
-            return null;
-        }
-
         Dictionary<string, string> expected = ValuesOf(text);
         expected[key] = value;
         string edited = Edit(text, key, ContextEditor.Quote(value));

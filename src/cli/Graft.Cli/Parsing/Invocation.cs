@@ -26,6 +26,7 @@ internal sealed class Invocation
         Settings = Settings.Of(typed, globals, machine, Settings.UseOf(typed));
         Terminal terminal = globals.Fit(typed, Settings.ToTerminal());
         MisplacedSecret.ThrowIfAny(typed, terminal);
+        SettingCheck.ThrowIfMisread(typed, Settings, machine);
         IsNonInteractive = globals.IsNonInteractive(typed, terminal);
         (Typed, Terminal, _machine, _globals) = (typed, terminal, machine, globals);
         Format = FormatOf(typed, globals, terminal);

@@ -71,7 +71,7 @@ internal sealed class Settings
         ImmutableArray<ConfigFile> files =
         [
             .. paths
-                .Where(path => (isNamed && !isEdited) || File.Exists(path))
+                .Where(path => (isNamed && !isEdited) || Path.Exists(path))
                 .Select(path => ConfigFile.Read(path, ConfigFiles.Show(path, terminal))),
         ];
         return new Settings(

@@ -15,6 +15,8 @@ internal sealed class HistoryFile
     internal static HistoryFile Of(Terminal terminal)
     {
         string? setting = terminal.Variable(SettingCatalog.History.Variable);
+        var found = new FoundSetting(setting ?? "", terminal.SourceOf(SettingCatalog.History.Variable));
+        SettingCheck.ThrowIfNotLiteral(SettingCatalog.History, found, terminal);
         return new HistoryFile(
             setting == Off ? null
             : setting is { Length: > 0 } ? setting

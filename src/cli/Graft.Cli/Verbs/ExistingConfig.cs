@@ -43,7 +43,7 @@ internal sealed class ExistingConfig
             text = new FileInfo(_path).LinkTarget is not null
                 ? throw Uneditable("it is a symbolic link", files)
                 : SettingEditor.TrySet(text, setting.Key, file)
-                    ?? throw Uneditable("it isn't UTF-8 text with one plain setting on each line", files);
+                    ?? throw Uneditable("it doesn't have one plain setting on each line", files);
         }
 
         return text;

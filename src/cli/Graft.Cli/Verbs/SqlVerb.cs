@@ -73,26 +73,37 @@ internal static class SqlVerb
 
     private static async Task<int> RunScriptAsync(Invocation run, ShellSession session, CancellationToken cancellation)
     {
-        while (!session.IsOver && ReadLine(run.Terminal.In, cancellation) is { } line)
+        // TextReader.ReadLine also ends a line at a carriage return, which may be part of a string.
+        char[] block = new char[4096];
+        var line = new StringBuilder();
+        while (!session.IsOver && await run.Terminal.In.ReadAsync(block, cancellation) is > 0 and var count)
         {
-            await session.TryAsync(() => session.ProcessLineAsync(line, null, cancellation));
+            for (int at = 0; at < count && !session.IsOver; at++)
+            {
+                if (block[at] == '\n')
+                {
+                    await ProcessLineAsync();
+                }
+                else
+                {
+                    line.Append(block[at]);
+                }
+            }
+        }
+
+        if (line.Length > 0)
+        {
+            await ProcessLineAsync();
         }
 
         await session.TryAsync(() => session.EndAsync(cancellation));
         return session.ExitCode;
-    }
 
-    // TextReader.ReadLine also ends a line at a carriage return, which may be part of a string.
-    private static string? ReadLine(TextReader input, CancellationToken cancellation)
-    {
-        var line = new StringBuilder();
-        int next;
-        while ((next = input.Read()) is >= 0 and not '\n')
+        Task ProcessLineAsync()
         {
-            line.Append((char)next);
+            string text = line.ToString();
+            line.Clear();
+            return session.TryAsync(() => session.ProcessLineAsync(text, null, cancellation));
         }
-
-        cancellation.ThrowIfCancellationRequested();
-        return next < 0 && line.Length == 0 ? null : line.ToString();
     }
 }

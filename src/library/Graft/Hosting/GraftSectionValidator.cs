@@ -1,4 +1,5 @@
 using System.Globalization;
+using Graft.Network;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Options;
 
@@ -25,11 +26,30 @@ internal sealed class GraftSectionValidator(IConfiguration section) : IValidateO
 
         if (known == nameof(GraftOptions.Tls))
         {
-            return child
-                .GetChildren()
-                .Where(static part => Find(part, GraftSection.TlsNames) is null)
-                .Select(static part => DescribeUnknown(part, GraftSection.TlsNames))
-                .FirstOrDefault();
+            return child.Value is not null && !child.GetChildren().Any()
+                ? $"{child.Path} must be a section with {nameof(TlsOptions.CertificatePath)}, but was '{child.Value}'."
+                : child
+                    .GetChildren()
+                    .Select(static part =>
+                        Find(part, GraftSection.TlsNames) is null
+                            ? DescribeUnknown(part, GraftSection.TlsNames)
+                            : DescribeNested(part)
+                    )
+                    .FirstOrDefault(static error => error is not null);
+        }
+
+        if (
+            known is not (nameof(GraftOptions.Join) or nameof(GraftOptions.Peers))
+            && DescribeNested(child) is { } nested
+        )
+        {
+            return nested;
+        }
+
+        if (known == nameof(GraftOptions.DataDirectory) && child.Value is { } path)
+        {
+            string home = Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
+            return LiteralPath.FindProblem(path, home) is { } problem ? $"{child.Path}: {problem}." : null;
         }
 
         if (known == nameof(GraftOptions.Join) && child.Value is { Length: > 0 } text)
@@ -38,11 +58,20 @@ internal sealed class GraftSectionValidator(IConfiguration section) : IValidateO
                 + $"set the environment variable {child.Path.Replace(":", "__", StringComparison.Ordinal)}__0.";
         }
 
-        return GraftSection.IsTime(known) && int.TryParse(child.Value, CultureInfo.InvariantCulture, out int days)
+        // TimeSpan reads a number as days, and so does the first part of 48:00:00.
+        string[] parts = child.Value?.Split(':') ?? [""];
+        return
+            GraftSection.IsTime(known)
+            && int.TryParse(parts[0], CultureInfo.InvariantCulture, out int days)
+            && (parts.Length == 1 || (parts.Length == 3 && days >= 24))
             ? $"{child.Path} must be a duration as hours:minutes:seconds; "
-                + $"'{child.Value}' would be read as {days} days. For example, 200 ms is 00:00:00.2."
+                + $"'{child.Value}' would be read as {days} days. "
+                + "For example, 200 ms is 00:00:00.2, and 2 days is 2.00:00:00."
             : null;
     }
+
+    private static string? DescribeNested(IConfigurationSection key) =>
+        key.GetChildren().Any() ? $"{key.Path} must be a single value, but was a list or a section." : null;
 
     private static string? Find(IConfigurationSection child, IReadOnlyList<string> names) =>
         names.FirstOrDefault(name => string.Equals(name, child.Key, StringComparison.OrdinalIgnoreCase));
