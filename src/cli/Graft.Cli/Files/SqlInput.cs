@@ -60,7 +60,6 @@ internal sealed class SqlInput
         else if (sql == "-")
         {
             sql = await run.Terminal.In.ReadToEndAsync(cancellation);
-            ThrowIfPartIsIgnored(sql);
         }
         else if (ParseFailure.LooksLikeFlag(sql!))
         {
@@ -69,21 +68,13 @@ internal sealed class SqlInput
                 $"graft help {run.Typed.CommandResult.Command.Name}"
             );
         }
-        else
-        {
-            ThrowIfPartIsIgnored(sql!);
-        }
 
-        return new SqlStatement(sql!, [.. (run.Typed.GetValue(_parameters) ?? []).Select(ReadParameter)]);
-    }
-
-    /// <summary>Applies <see cref="ScriptCheck"/> to SQL that doesn't come from a <see cref="TextSource"/>.</summary>
-    internal static void ThrowIfPartIsIgnored(string sql)
-    {
-        if (ScriptCheck.FindProblem(sql) is { } problem)
+        if (file is null && ScriptCheck.FindProblem(sql!) is { } problem)
         {
             throw Failure.Usage(problem);
         }
+
+        return new SqlStatement(sql!, [.. (run.Typed.GetValue(_parameters) ?? []).Select(ReadParameter)]);
     }
 
     /// <summary>Parses a parameter of the form <c>name=value</c>.</summary>

@@ -61,10 +61,19 @@ internal sealed partial class ShellSession(
     internal async Task ProcessLineAsync(string line, Func<string, bool>? confirm, CancellationToken cancellation)
     {
         _sql.IsInScript = confirm is null;
+        ReadOnlySpan<char> trimmed = line.AsSpan().Trim();
+        bool hasInnerReturn = trimmed.Contains('\r');
+        if (!IsPending && hasInnerReturn && trimmed[0] is '#' or '.')
+        {
+            throw Failure.Usage(
+                "a dot command or # comment ends with a carriage return instead of a line feed; save the script with "
+                    + "LF or CRLF line ends"
+            );
+        }
+
         if (!IsPending && line.StartsWith('#'))
         {
             // A comment, as in sqlite3.
-            SqlInput.ThrowIfPartIsIgnored($"--{line[1..]}");
             return;
         }
 
@@ -80,7 +89,7 @@ internal sealed partial class ShellSession(
             return;
         }
 
-        if (line.AsSpan().TrimEnd().Contains('\r') && ScriptCheck.FindProblem(_pending + line) is { } problem)
+        if (hasInnerReturn && ScriptCheck.FindProblem(_pending + line) is { } problem)
         {
             Abandon();
             throw Failure.Usage(problem);

@@ -29,6 +29,7 @@ public sealed class CarriageReturnTests(ImportServer server) : IClassFixture<Imp
     [Theory]
     [InlineData("sql", Hidden)]
     [InlineData("sql", "# tables\rCREATE TABLE hidden(a);\r")]
+    [InlineData("sql", ".print tables\rCREATE TABLE hidden(a);\r")]
     [InlineData("command", Hidden)]
     public async Task An_argument_whose_comment_hides_statements_is_refused(string command, string sql) =>
         Assert.Contains(Cause, (await server.RunAsync(2, command, sql)).Talk, StringComparison.Ordinal);
