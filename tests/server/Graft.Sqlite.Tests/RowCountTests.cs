@@ -173,6 +173,24 @@ public sealed class RowCountTests
             ExpectedRowCount = rows,
         };
 
+    /// <summary>A released rule set that ignored the flag would commit the request.</summary>
+    [Fact]
+    public async Task Rule_set_7_rejects_a_dry_run_as_a_malformed_command()
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync(static options =>
+            options with
+            {
+                Rules = RuleSets.Seventh,
+            }
+        );
+        var request = new SqlRequest([new SqlStatement("CREATE TABLE t(a)")]) { IsDryRun = true };
+
+        SqlAnswer answer = (await database.ExecuteAsync(request))[0];
+
+        Assert.Equal("Expected the flags of a command, found 0x08.", answer.Refusal?.Message);
+        Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE name='t'"));
+    }
+
     private static async Task<SqlAnswer> ExecuteAsync(TestDatabase database, params SqlStatement[] statements) =>
         (await database.ExecuteAsync(new SqlRequest(statements)))[0];
 

@@ -86,7 +86,7 @@ public sealed class SqlWireFuzzTests
     [InlineData("010100" + "01" + "8002" + "00" + "00", "the end")]
     [InlineData("010100" + "00" + "8002" + "00", "a step budget from 1")]
     [InlineData("010100" + "8100" + "8002" + "00", "no encoder writes")]
-    [InlineData("010108" + "01" + "8002" + "00", "the flags of a command")]
+    [InlineData("010110" + "01" + "8002" + "00", "the flags of a command")]
     [InlineData("010104" + "01" + "8002" + "01" + "0141" + "8100", "how many rows")]
     [InlineData("010100" + "01" + "ff01" + "00", "a limit for the answer from 256")]
     [InlineData("0201", "version 2")]

@@ -28,31 +28,33 @@ internal static class AnswerText
         return text.ToString();
     }
 
-    /// <summary>
-    /// Formats one JSON document. A single result set is written inline, and anything else as a <c>results</c> array.
-    /// </summary>
+    /// <summary>Formats one JSON document.</summary>
     internal static string Json(string kind, SqlAnswer answer, Action<Utf8JsonWriter> writeRest) =>
         JsonText.OfKind(kind, json =>
         {
-            if (answer.Results is [SqlRows only])
-            {
-                RowsText.WriteJson(json, only);
-            }
-            else
-            {
-                json.WriteStartArray("results");
-                foreach (SqlResult result in answer.Results)
-                {
-                    json.WriteStartObject();
-                    Write(json, result);
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-            }
-
+            WriteResults(json, answer);
             writeRest(json);
         });
+
+    /// <summary>Writes a single result set into the current object, and anything else as <c>results</c>.</summary>
+    internal static void WriteResults(Utf8JsonWriter json, SqlAnswer answer)
+    {
+        if (answer.Results is [SqlRows only])
+        {
+            RowsText.WriteJson(json, only);
+            return;
+        }
+
+        json.WriteStartArray("results");
+        foreach (SqlResult result in answer.Results)
+        {
+            json.WriteStartObject();
+            Write(json, result);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
 
     private static void Write(Utf8JsonWriter json, SqlResult result)
     {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Graft.Cli;
 
@@ -41,4 +42,14 @@ internal static class JsonText
             write(json);
             json.WriteEndObject();
         });
+
+    /// <summary>Writes an object's members, none of which is null, into the current object.</summary>
+    internal static void WriteMembers(Utf8JsonWriter json, JsonObject members)
+    {
+        foreach ((string name, JsonNode? value) in members)
+        {
+            json.WritePropertyName(name);
+            value!.WriteTo(json);
+        }
+    }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using Graft.Server;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -37,6 +38,7 @@ internal static class CommandVerb
                 "graft command -p name=ada \"INSERT INTO users(name) VALUES (:name)\"",
                 "graft command -f schema.sql",
                 "graft command -f migration.sql --all --except default",
+                "graft command -f migration-7.sql --all --user-version 7 --dry-run",
             ],
             Remarks =
             [
@@ -44,6 +46,8 @@ internal static class CommandVerb
                 "once, even if graft has to resend the request.",
                 "With --all, the exit code is 11 if the SQL failed in some databases, and 9 if",
                 "an outcome is unknown. Rows that the SQL returns are not printed.",
+                "With --user-version, a second run changes nothing, so you can repeat the command",
+                "after any failure. A dry run makes other writes wait as long as a real run does.",
             ],
         };
         input.AddTo(verb);
@@ -54,7 +58,7 @@ internal static class CommandVerb
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
             bool isAtomic = !run.Typed.GetValue(continueOnError);
-            bool isForAll = all.IsGiven(run, hasConflict: !isAtomic || run.Typed.GetValue(resolve) is not null);
+            bool isForAll = all.IsGiven(run, continueOnError, resolve);
             if (run.Typed.GetValue(resolve) is { } id)
             {
                 WriteResult resolved =
@@ -87,9 +91,11 @@ internal static class CommandVerb
 
             if (isForAll)
             {
+                DatabaseScript script = all.ReadScript(run, statement, limit);
                 return await all.RunAsync(
                     run,
-                    (selected, client, cancel) => RunAtomicallyAsync(selected, client, statement, limit, cancel),
+                    script,
+                    (selected, client, cancel) => RunAtomicallyAsync(selected, client, script, cancel),
                     cancellation
                 );
             }
@@ -188,15 +194,15 @@ internal static class CommandVerb
     private static async Task<(SqlAnswer Answer, ulong Index)> RunAtomicallyAsync(
         Invocation run,
         Connection connection,
-        SqlStatement script,
-        TimeSpan timeLimit,
+        DatabaseScript script,
         CancellationToken cancellation
     )
     {
-        var request = new SqlRequest([script]) { AllOrNothing = true, TimeLimit = timeLimit };
-        WriteResult written = await SendAsync(run, connection, request, script.Sql, cancellation);
-        return NeedsConnection(script, written)
-            ? await ClientBackend.RunScriptAsync(run, connection, script.Split(), cancellation, timeLimit)
+        WriteResult written = await SendAsync(run, connection, script.ToRequest(), script.Sql.Sql, cancellation);
+
+        // A connection would commit the script without the version check, even in a dry run.
+        return !script.IsRepeatable && NeedsConnection(script.Sql, written)
+            ? await ClientBackend.RunScriptAsync(run, connection, script.Sql.Split(), cancellation, script.TimeLimit)
             : (SqlWire.DecodeAnswer(written.Answer), written.Index.Value);
     }
 

@@ -42,6 +42,7 @@ internal static class QueryVerb
         {
             Description = "Print the query plan instead of running the query",
         };
+        var all = new AllDatabasesFlags("Run the query on all databases, including default");
         var verb = new GraftVerb("query", "Run a read-only SQL query", VerbGroup.Machine)
         {
             Examples =
@@ -50,6 +51,13 @@ internal static class QueryVerb
                 "graft query -p id=3 \"SELECT * FROM users WHERE id = :id\" --json",
                 "graft query --consistency stale \"SELECT count(*) FROM users\"",
                 "graft query - < report.sql",
+                "graft query --all \"PRAGMA user_version\"",
+            ],
+            Remarks =
+            [
+                "With --all, the first column names each row's database, and --json has an entry",
+                "for each database. The databases are read at different moments. The exit code is",
+                "11 if the query failed in some of them.",
             ],
         };
         input.AddTo(verb);
@@ -58,8 +66,10 @@ internal static class QueryVerb
         verb.Options.Add(index);
         verb.Options.Add(limit);
         verb.Options.Add(explain);
+        all.AddTo(verb);
         return verbs.With(verb, async (run, cancellation) =>
         {
+            bool isForAll = all.IsGiven(run, index);
             ReadConsistency level = ConsistencyFlags.Of(
                 run.Typed.GetValue(consistency),
                 run.Typed.GetValue(age),
@@ -74,14 +84,15 @@ internal static class QueryVerb
                 throw Failure.Usage($"--limit: expected a positive number, found {rowsMax}");
             }
 
-            CommandTarget target = await TargetResolver.ForReadAsync(run, cancellation);
-            run = target.Run;
-            var query = new SqlQuery([statement])
+            var query = new SqlQuery([statement]) { TimeMax = run.Timeout, RowsMax = rowsMax };
+            if (isForAll)
             {
-                TimeMax = run.Timeout,
-                RowsMax = rowsMax,
-                Database = target.File,
-            };
+                DatabaseInfo[] databases = await all.SelectAsync(run, QueryOnAll.NotUnderRun, cancellation);
+                return await QueryOnAll.RunAsync(run, databases, query, level, cancellation);
+            }
+
+            CommandTarget target = await TargetResolver.ForReadAsync(run, cancellation);
+            (run, query) = (target.Run, query with { Database = target.File });
 
             // The connection closes at process exit, which is faster.
             return await QueryAsync(run, new Connection(run), query, level, isExplained, cancellation);

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
+using System.Globalization;
 using Graft.Consensus;
 using Graft.Server;
 using Graft.Sqlite;
@@ -13,21 +13,26 @@ internal sealed class ScriptOnAll
     // How long the writes in progress may continue after Ctrl+C. The process is terminated after 30 seconds.
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(20);
 
-    private readonly Option<bool> _all = new("--all")
+    private readonly AllDatabasesFlags _databases = new(
+        "Run the SQL on all databases, including default, each in its own transaction"
+    );
+
+    private readonly Option<string?> _userVersion = new("--user-version")
     {
-        Description = "Run the SQL on all databases, including default, each in its own transaction",
+        Description =
+            "With --all: run the SQL only where user_version is one less than this number, and set it in the same "
+            + "transaction. Databases with this version or a later one are left unchanged",
+        HelpName = "number",
     };
 
-    private readonly Option<string[]> _only = new("--only")
+    private readonly Option<bool> _stopOnError = new("--stop-on-error")
     {
-        Description = "With --all: run the SQL only on these databases",
-        HelpName = "name,...",
+        Description = "With --all: run one database at a time, and skip the rest after the first failure",
     };
 
-    private readonly Option<string[]> _except = new("--except")
+    private readonly Option<bool> _dryRun = new("--dry-run")
     {
-        Description = "With --all: omit these databases",
-        HelpName = "name,...",
+        Description = "With --all: run the SQL in each database, and roll it back",
     };
 
     /// <summary>Runs the script atomically in the database that an invocation selects.</summary>
@@ -39,37 +44,46 @@ internal sealed class ScriptOnAll
 
     internal void AddTo(Command command)
     {
-        command.Options.Add(_all);
-        command.Options.Add(_only);
-        command.Options.Add(_except);
+        _databases.AddTo(command);
+        command.Options.Add(_userVersion);
+        command.Options.Add(_stopOnError);
+        command.Options.Add(_dryRun);
     }
 
-    /// <summary>Returns whether <c>--all</c> is given.</summary>
-    /// <param name="run">The current invocation.</param>
-    /// <param name="hasConflict">Whether the command line has a flag that concerns a single write.</param>
-    internal bool IsGiven(Invocation run, bool hasConflict)
+    /// <inheritdoc cref="AllDatabasesFlags.IsGiven"/>
+    internal bool IsGiven(Invocation run, params Option[] ofOneDatabase) =>
+        _databases.IsGiven(run, ofOneDatabase)
+        || (
+            AllDatabasesFlags.FindGiven(run, _userVersion, _stopOnError, _dryRun) is { } flag
+                ? throw Failure.Usage($"{flag.Name} requires --all; for one database, use --all --only NAME")
+                : false
+        );
+
+    /// <summary>Combines the SQL with the flags.</summary>
+    internal DatabaseScript ReadScript(Invocation run, SqlStatement sql, TimeSpan timeLimit)
     {
-        if (!run.Typed.GetValue(_all))
+        var script = new DatabaseScript(sql)
         {
-            return (NamesOf(run, _only) ?? NamesOf(run, _except)) is null
-                ? false
-                : throw Failure.Usage("--only and --except require --all");
-        }
-
-        // Appending the hint for a rerun must not select the databases of the earlier list again.
-        if (run.Typed.GetValue(_only) is { Length: > 1 })
-        {
-            throw Failure.Usage("--only can be given once; replace the earlier list, and separate names by commas");
-        }
-
-        return hasConflict || run.DatabaseFlag is not null
-            ? throw Failure.Usage("--all can't be used with --database, --continue-on-error or --resolve")
-            : true;
+            UserVersion =
+                run.Typed.GetValue(_userVersion) is not { } typed ? null
+                : int.TryParse(typed, NumberStyles.None, CultureInfo.InvariantCulture, out int version) && version > 0
+                    ? version
+                : throw Failure.Usage($"--user-version: expected {DatabaseScript.VersionSyntax}, found '{typed}'"),
+            StopsOnError = run.Typed.GetValue(_stopOnError),
+            IsDryRun = run.Typed.GetValue(_dryRun),
+            TimeLimit = timeLimit,
+        };
+        return script.Problem is { } problem ? throw Failure.Usage(problem) : script;
     }
 
-    internal async Task<int> RunAsync(Invocation run, Sender send, CancellationToken cancellation)
+    internal async Task<int> RunAsync(
+        Invocation run,
+        DatabaseScript script,
+        Sender send,
+        CancellationToken cancellation
+    )
     {
-        DatabaseInfo[] databases = await SelectAsync(run, cancellation);
+        DatabaseInfo[] databases = await _databases.SelectAsync(run, ScriptApi.NotUnderRun, cancellation);
         int width = databases.Max(static each => (int?)each.Name.Length) ?? 0;
         FailureCode? firstCode = null;
 
@@ -80,29 +94,28 @@ internal sealed class ScriptOnAll
             run.Inform("interrupted; waiting for the databases in progress");
             giveUp.CancelAfter(GracePeriod);
         });
-        ScriptResult[] results = await ScriptRun.RunAsync(databases, RunOneAsync, Print, cancellation);
-
-        string summary = ScriptRun.Summarize(results);
+        ScriptResult[] results = await ScriptRun.RunAsync(
+            databases,
+            script.StopsOnError,
+            RunOneAsync,
+            Print,
+            cancellation
+        );
         if (run.IsJson)
         {
-            await run.Terminal.PrintDataAsync(JsonText.OfKind("ScriptReport", json =>
-                {
-                    foreach ((string name, JsonNode? value) in ScriptRun.ToJson(results))
-                    {
-                        json.WritePropertyName(name);
-                        value!.WriteTo(json);
-                    }
-                }));
+            await run.Terminal.PrintDataAsync(
+                JsonText.OfKind("ScriptReport", json => JsonText.WriteMembers(json, script.ToJson(results)))
+            );
         }
 
-        if (Array.TrueForAll(results, static each => each.Outcome == ScriptOutcome.Succeeded))
+        if (Array.TrueForAll(results, static each => each.IsDone))
         {
-            run.Inform(summary);
+            run.Inform(script.Summarize(results));
             return 0;
         }
 
         throw new FailureException(
-            Describe(results, cancellation.IsCancellationRequested ? FailureCode.Interrupted : firstCode)
+            Describe(script, results, cancellation.IsCancellationRequested ? FailureCode.Interrupted : firstCode)
         );
 
         async Task<ScriptResult> RunOneAsync(DatabaseInfo database)
@@ -113,22 +126,28 @@ internal sealed class ScriptOnAll
             {
                 await using var connection = new Connection(selected);
                 (SqlAnswer answer, ulong index) = await send(selected, connection, giveUp.Token);
-                firstCode ??= answer.FirstFailure is { } sql ? FailureMap.OfSql(sql, "", Outcome.None).Code : null;
-                return ScriptResult.Of(database.Name, answer, new LogIndex(index));
+                ScriptResult result = script.ResultOf(database.Name, answer, new LogIndex(index));
+
+                // A mismatch comes from the version check, not from the user's SQL.
+                firstCode ??=
+                    !result.IsDone && answer.FirstFailure is { RowCountMismatch: null } sql
+                        ? FailureMap.OfSql(sql, "", Outcome.None).Code
+                        : null;
+                return result;
             }
             catch (FailureException failed)
             {
                 firstCode ??= failed.Failure.Code;
-                return ResultOf(database.Name, failed.Failure) with
+                return script.OfFailedCall(ResultOf(database.Name, failed.Failure)) with
                 {
-                    StopsRun = !await CanListAsync(run, cancellation),
+                    StopsRun = !await AllDatabasesFlags.CanListAsync(run, cancellation),
                 };
             }
         }
 
         void Print(ScriptResult result)
         {
-            if (!run.IsJson && !(run.IsQuiet && result.Outcome == ScriptOutcome.Succeeded))
+            if (!run.IsJson && !(run.IsQuiet && result.IsDone))
             {
                 string reason = result.Error is { } error ? $": {PlainText.Of(error)}" : "";
                 run.Terminal.Data.WriteLine($"{result.Database.PadRight(width)}  {result.OutcomeName}{reason}");
@@ -157,88 +176,41 @@ internal sealed class ScriptOnAll
     }
 
     /// <summary>Describes a run that didn't succeed everywhere.</summary>
+    /// <param name="script">The script.</param>
     /// <param name="results">The results.</param>
     /// <param name="cause">The code of the first failure, which applies if no database has changed.</param>
-    internal static Failure Describe(ScriptResult[] results, FailureCode? cause)
+    internal static Failure Describe(DatabaseScript script, ScriptResult[] results, FailureCode? cause)
     {
         ScriptResult[] unknown = Array.FindAll(results, static each => each.Outcome == ScriptOutcome.Unknown);
         string[] remaining = [.. results.Where(static each => each.IsRemaining).Select(static each => each.Database)];
-        bool isUnchanged = remaining.Length == results.Length;
+        bool isUnchanged = script.HadNoEffect(results);
         FailureCode code =
             cause == FailureCode.Interrupted ? FailureCode.Interrupted
             : unknown.Length > 0 ? FailureCode.UnknownOutcome
-            : isUnchanged ? cause ?? FailureCode.Refused
-            : FailureCode.Incomplete;
+            : !isUnchanged ? FailureCode.Incomplete
+            : cause == FailureCode.UnknownOutcome ? FailureCode.Error
+            : cause ?? FailureCode.Refused;
         return new Failure(code, "the script didn't succeed in all databases")
         {
             Facts =
             [
-                ScriptRun.Summarize(results),
-                .. unknown.Select(static each =>
-                    $"the script may have run in {each.Database}; check that before you run it there again"
+                script.Summarize(results),
+                .. unknown.Select(each =>
+                    $"the script may have run in {each.Database}"
+                    + (script.IsRepeatable ? "" : "; check that before you run it there again")
                 ),
             ],
             Outcome = isUnchanged ? Outcome.NotApplied : Outcome.None,
             Hints =
-            [
-                .. unknown.Select(static each => each.Lookup).OfType<string>(),
-                .. remaining.Length > 0 && !isUnchanged
-                    ? [$"repeat the command with --only {string.Join(',', remaining)}"]
-                    : Array.Empty<string>(),
-            ],
+                isUnchanged ? []
+                : script.IsRepeatable ? ["repeat the command; it leaves the migrated databases unchanged"]
+                :
+                [
+                    .. unknown.Select(static each => each.Lookup).OfType<string>(),
+                    .. remaining.Length > 0
+                        ? [$"repeat the command with --only {string.Join(',', remaining)}"]
+                        : Array.Empty<string>(),
+                ],
         };
-    }
-
-    // An empty value is usually an unset shell variable, which must not select all databases.
-    private static string[]? NamesOf(Invocation run, Option<string[]> option)
-    {
-        string[] names =
-        [
-            .. (run.Typed.GetValue(option) ?? []).SelectMany(static each =>
-                each.Split(',', StringSplitOptions.TrimEntries)
-            ),
-        ];
-        return run.Typed.GetResult(option) is null or { Implicit: true } ? null
-            : names.Length == 0 || Array.Exists(names, static name => name.Length == 0)
-                ? throw Failure.Usage($"{option.Name}: expected names separated by commas, found an empty name")
-            : names;
-    }
-
-    // One halted database must not stop the run, but during an outage each database would use up the timeout.
-    private static async Task<bool> CanListAsync(Invocation run, CancellationToken cancellation)
-    {
-        try
-        {
-            await DatabaseCalls.ListAsync(run, cancellation);
-            return true;
-        }
-        catch (FailureException)
-        {
-            return false;
-        }
-    }
-
-    private async Task<DatabaseInfo[]> SelectAsync(Invocation run, CancellationToken cancellation)
-    {
-        (string[]? only, string[] except) = (NamesOf(run, _only), NamesOf(run, _except) ?? []);
-        Invocation root = run.ForDatabase(null);
-        IReadOnlyList<DatabaseInfo> all = await DatabaseCalls.ListAsync(root, cancellation);
-        await using var connection = new Connection(root);
-        if (all.Count == 1 && await ProgramTarget.ExistsAsync(root, connection, cancellation))
-        {
-            throw Refuse(ScriptApi.NotUnderRun);
-        }
-
-        try
-        {
-            return ScriptRun.Select(all, only, except);
-        }
-        catch (DatabaseException unknown)
-        {
-            throw Refuse(unknown.Message);
-        }
-
-        static FailureException Refuse(string message) =>
-            new(new Failure(FailureCode.Refused, message) { Outcome = Outcome.NotApplied });
     }
 }

@@ -22,7 +22,7 @@ internal static class SqlCommandCodec
         ArgumentNullException.ThrowIfNull(request);
         SqlFormat.CheckAtLeast(request.StepBudget, SqlFormat.StepsPerUnit);
         SqlFormat.CheckAtLeast(request.AnswerBytesMax, SqlFormat.AnswerBytesMin);
-        bool isVacuum = request.Statements is [{ Parameters.Count: 0, IsVacuum: true }];
+        bool isVacuum = request is { IsDryRun: false, Statements: [{ Parameters.Count: 0, IsVacuum: true }] };
         long units = 1 + ((WriteAllowance.Encode(request.StepBudget, request.TimeLimit) - 1) / SqlFormat.StepsPerUnit);
         int size =
             (request.User is null ? 0 : 2 + SqlByteWriter.SizeOfText(request.User))
@@ -255,19 +255,21 @@ internal static class SqlCommandCodec
     /// <param name="takesRowCounts">
     /// Whether items may specify expected row counts. If false, a command with expected row counts is malformed.
     /// </param>
+    /// <param name="takesDryRun">Whether the command may be a dry run. If false, a dry run is malformed.</param>
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
     internal static SqlCommandHead ReadHead(
         ReadOnlyMemory<byte> body,
         out SqlItemReader items,
         int answerBytesMax = SqlFormat.CommandAnswerBytesMax,
-        bool takesRowCounts = true
+        bool takesRowCounts = true,
+        bool takesDryRun = true
     )
     {
         var reader = new SqlByteReader(body);
         int flags = reader.ReadByte("the flags of a command");
         bool hasRowCounts = takesRowCounts && (flags & SqlFormat.ExpectsRowCounts) != 0;
         int others = hasRowCounts ? flags & ~SqlFormat.ExpectsRowCounts : flags;
-        if ((others & ~(SqlFormat.AllOrNothing | SqlFormat.BindStrictly)) != 0)
+        if ((others & ~(SqlFormat.AllOrNothing | SqlFormat.BindStrictly | (takesDryRun ? SqlFormat.DryRun : 0))) != 0)
         {
             throw new SqlFormatException($"Expected the flags of a command, found 0x{flags:x2}.");
         }
@@ -283,6 +285,7 @@ internal static class SqlCommandCodec
         )
         {
             ExpectsRowCounts = hasRowCounts,
+            IsDryRun = (flags & SqlFormat.DryRun) != 0,
             TimeLimit = WriteAllowance.TimeOf(units * SqlFormat.StepsPerUnit),
         };
     }
@@ -303,6 +306,7 @@ internal static class SqlCommandCodec
                 {
                     AllOrNothing = head.AllOrNothing,
                     BindStrictly = head.BindStrictly,
+                    IsDryRun = head.IsDryRun,
                     StepBudget = head.StepBudget,
                     TimeLimit = head.TimeLimit,
                     AnswerBytesMax = head.AnswerBytesMax,
@@ -373,6 +377,7 @@ internal static class SqlCommandCodec
             (request.AllOrNothing ? SqlFormat.AllOrNothing : 0)
             | (request.BindStrictly ? SqlFormat.BindStrictly : 0)
             | (request.ExpectsRowCounts ? SqlFormat.ExpectsRowCounts : 0)
+            | (request.IsDryRun ? SqlFormat.DryRun : 0)
         );
 
     private static bool ContainsRollback(ReadOnlyMemory<byte> body)

@@ -20,4 +20,7 @@ internal readonly record struct SqlCommandHead(
 
     /// <summary>Whether the items specify expected row counts, which implies all-or-nothing.</summary>
     internal bool ExpectsRowCounts { get; init; }
+
+    /// <inheritdoc cref="SqlRequest.IsDryRun"/>
+    internal bool IsDryRun { get; init; }
 }

@@ -73,6 +73,12 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     /// </summary>
     public int AnswerBytesMax { get; init; } = DefaultAnswerBytesMax;
 
+    /// <summary>
+    /// Whether the request is rolled back after all checks of a commit have passed, and is then refused with
+    /// <see cref="ResultCode.DryRun"/>. Nodes that don't support dry runs refuse the request without running it.
+    /// </summary>
+    internal bool IsDryRun { get; init; }
+
     /// <summary>Whether any statement has a <see cref="SqlStatement.ExpectedRowCount"/>.</summary>
     internal bool ExpectsRowCounts
     {

@@ -126,7 +126,7 @@ internal static class TransactionCodec
             ReadOnlyMemory<byte> call = reader.ReadBlob("the length of a call");
             if (!call.IsEmpty)
             {
-                SqlCommandCodec.ReadHead(call, out SqlItemReader items);
+                SqlCommandCodec.ReadHead(call, out SqlItemReader items, takesDryRun: false);
                 items.Validate();
             }
 

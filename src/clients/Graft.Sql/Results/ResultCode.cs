@@ -45,5 +45,8 @@ internal static class ResultCode
     /// <summary>Graft's own code for a commit that was refused because of the size of its temporary objects.</summary>
     internal const int TemporaryTooLarge = TooBig | (64 << 8);
 
+    /// <summary>Graft's own code for a dry run that succeeded, and was then rolled back.</summary>
+    internal const int DryRun = Abort | (64 << 8);
+
     internal static int Primary(int code) => code & 0xFF;
 }

@@ -16,6 +16,9 @@ internal static class SqlFormat
     /// <summary>Each item includes an expected row count.</summary>
     internal const byte ExpectsRowCounts = 4;
 
+    /// <summary>The command is rolled back even if it succeeds.</summary>
+    internal const byte DryRun = 8;
+
     /// <summary>The smallest allowed result size limit, which leaves space for an error message.</summary>
     internal const int AnswerBytesMin = 256;
 

@@ -30,11 +30,14 @@ internal sealed class ScriptApi(
         };
 
     // A script can be as large as any write, which is too large for a JSON tree.
-    private static (SqlStatement Script, string[]? Only, string[] Except) Parse(ReadOnlyMemory<byte> body)
+    private static (DatabaseScript Script, string[]? Only, string[] Except) Parse(ReadOnlyMemory<byte> body)
     {
-        const string Expected = "expected sql (a string), and optionally only and except (arrays of names)";
+        const string Expected =
+            "expected sql (a string), and optionally only and except (arrays of names), dry_run and stop_on_error "
+            + $"(booleans), and user_version ({DatabaseScript.VersionSyntax})";
         const string NotAnObject = $"the request body must be a JSON object; {Expected}";
         (ReadOnlyMemory<byte> sql, string[]? only, string[] except) = (default, null, []);
+        var script = new DatabaseScript(new SqlStatement(""));
         var json = new Utf8JsonReader(body.Span);
         try
         {
@@ -58,6 +61,15 @@ internal sealed class ScriptApi(
                     case ("except", JsonTokenType.StartArray):
                         except = ReadNames(ref json, name);
                         break;
+                    case ("dry_run", JsonTokenType.True or JsonTokenType.False):
+                        script = script with { IsDryRun = json.GetBoolean() };
+                        break;
+                    case ("stop_on_error", JsonTokenType.True or JsonTokenType.False):
+                        script = script with { StopsOnError = json.GetBoolean() };
+                        break;
+                    case ("user_version", JsonTokenType.Number) when json.TryGetInt32(out int version) && version > 0:
+                        script = script with { UserVersion = version };
+                        break;
                     default:
                         throw new RequestRefusedException($"unknown or invalid field '{name}'; {Expected}");
                 }
@@ -71,9 +83,11 @@ internal sealed class ScriptApi(
             throw new RequestRefusedException(NotAnObject);
         }
 
-        return sql.Span.ContainsAnyExcept(" \t\r\n"u8)
-            ? (SqlStatement.FromUtf8(sql), only, except)
-            : throw new RequestRefusedException($"the request has no script; {Expected}");
+        script = script with { Sql = SqlStatement.FromUtf8(sql) };
+        string? problem = sql.Span.ContainsAnyExcept(" \t\r\n"u8)
+            ? script.Problem
+            : $"the request has no script; {Expected}";
+        return problem is null ? (script, only, except) : throw new RequestRefusedException(problem);
     }
 
     private static string[] ReadNames(ref Utf8JsonReader json, string field)
@@ -104,34 +118,30 @@ internal sealed class ScriptApi(
             );
         }
 
-        (SqlStatement script, string[]? only, string[] except) = Parse(
+        (DatabaseScript script, string[]? only, string[] except) = Parse(
             exchange.Reserve(await exchange.ReadBodyAsync())
         );
-        var request = new SqlRequest([script])
-        {
-            AllOrNothing = true,
-            TimeLimit = exchange.Parameters.TimeLimit(),
-            AnswerBytesMax = int.MaxValue,
-        };
+        script = script with { TimeLimit = exchange.Parameters.TimeLimit() };
         IReadOnlyList<DatabaseInfo> all = await host.Lifecycle.ListAsync(exchange.Timeout, exchange.Aborted);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(exchange.Aborted, closing);
         ScriptResult[] results = await ScriptRun.RunAsync(
             ScriptRun.Select(all, only, except),
-            async database => Audit(exchange, await RunAsync(exchange, host, database, request)),
+            script.StopsOnError,
+            async database => Audit(exchange, script, await RunAsync(exchange, host, database, script)),
             report: null,
             stop.Token
         );
 
-        string summary = ScriptRun.Summarize(results);
+        string summary = script.Summarize(results);
         exchange.AuditAction = $"run a script on all databases: {summary}";
-        JsonObject response = ScriptRun.ToJson(results);
-        if (!Array.TrueForAll(results, static each => each.Outcome == ScriptOutcome.Succeeded))
+        JsonObject response = script.ToJson(results);
+        if (!Array.TrueForAll(results, static each => each.IsDone))
         {
             response["error"] = $"the script didn't succeed in all databases: {summary}";
             exchange.Response.StatusCode = StatusCodes.Status409Conflict;
 
             // A client that repeats rejected requests must not repeat one that has changed some databases.
-            if (!Array.TrueForAll(results, static each => each.IsRemaining))
+            if (!script.HadNoEffect(results))
             {
                 Failures.SetUnknown(exchange.Http);
             }
@@ -144,7 +154,7 @@ internal sealed class ScriptApi(
         RequestContext exchange,
         DatabaseHost host,
         DatabaseInfo database,
-        SqlRequest request
+        DatabaseScript script
     )
     {
         Caller? caller;
@@ -174,14 +184,12 @@ internal sealed class ScriptApi(
 
         try
         {
-            request = request with { Sender = (hosted.IsDefault ? caller : caller.AsExternal()!).Sender };
-            SqlWritten written = await target.ExecuteOnceAsync(request, exchange.Aborted);
-            return ScriptResult.Of(database.Name, written.Answer, written.Index) with
+            SqlRequest request = script.ToRequest() with
             {
-                Statement = written.Answer is { Refusal: null, Results: [.., SqlFailure] results }
-                    ? FailedStatement.Find(request.Statements[0], results.Count - 1)
-                    : null,
+                Sender = (hosted.IsDefault ? caller : caller.AsExternal()!).Sender,
             };
+            SqlWritten written = await target.ExecuteOnceAsync(request, exchange.Aborted);
+            return script.ResultOf(database.Name, written.Answer, written.Index);
         }
         catch (Exception failure) when (Failures.IsKnown(failure))
         {
@@ -191,7 +199,8 @@ internal sealed class ScriptApi(
                 {
                     Reason: not (RejectReason.SessionExpired or RejectReason.AnswerForgotten)
                 };
-            return new(database.Name, isRejected ? ScriptOutcome.Failed : ScriptOutcome.Unknown, TextOf(failure))
+            ScriptOutcome outcome = isRejected ? ScriptOutcome.Failed : ScriptOutcome.Unknown;
+            var result = new ScriptResult(database.Name, outcome, TextOf(failure))
             {
                 Lookup =
                     failure is UnknownOutcomeException unknown
@@ -199,11 +208,12 @@ internal sealed class ScriptApi(
                         ? $"/api/v1/outcome?{write}&{selector}"
                         : null,
             };
+            return script.OfFailedCall(result);
         }
     }
 
     // If the response is lost, the log still shows which databases have changed.
-    private ScriptResult Audit(RequestContext exchange, ScriptResult result)
+    private ScriptResult Audit(RequestContext exchange, DatabaseScript script, ScriptResult result)
     {
         string outcome = result.Outcome switch
         {
@@ -211,7 +221,8 @@ internal sealed class ScriptApi(
             ScriptOutcome.Unknown => AuditEvent.Unknown,
             _ => AuditEvent.Rejected,
         };
-        _audit.Write(exchange, $"run a script in database {LogText.Quote(result.Database)}", outcome);
+        string action = script.IsDryRun ? "dry-run" : "run";
+        _audit.Write(exchange, $"{action} a script in database {LogText.Quote(result.Database)}", outcome);
         return result;
     }
 

@@ -5,6 +5,9 @@ internal enum ScriptOutcome
 {
     Succeeded,
 
+    /// <summary>The database already has the script's <c>user_version</c> or a later one.</summary>
+    Current,
+
     /// <summary>The script had no effect, and never will.</summary>
     Failed,
 

@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Graft.Consensus;
-using Graft.Sqlite;
 
 namespace Graft.Server;
 
@@ -10,7 +9,7 @@ namespace Graft.Server;
 /// <param name="Error">The reason for any outcome other than success.</param>
 internal sealed record ScriptResult(string Database, ScriptOutcome Outcome, string? Error = null)
 {
-    /// <summary>The log index of the commit.</summary>
+    /// <summary>The log index of the commit, or the one that a query read.</summary>
     internal LogIndex? Index { get; init; }
 
     /// <summary>The statement that failed; null if the script has only one, or if the statement isn't known.</summary>
@@ -25,13 +24,10 @@ internal sealed record ScriptResult(string Database, ScriptOutcome Outcome, stri
     /// <summary>Whether the script certainly had no effect, so that running it again is safe.</summary>
     internal bool IsRemaining => Outcome is ScriptOutcome.Failed or ScriptOutcome.Skipped;
 
-    internal string OutcomeName => Outcome.ToString().ToLowerInvariant();
+    /// <summary>Whether the database needs no further run.</summary>
+    internal bool IsDone => Outcome is ScriptOutcome.Succeeded or ScriptOutcome.Current;
 
-    /// <summary>Creates the result for the response to an all-or-nothing request.</summary>
-    internal static ScriptResult Of(string database, SqlAnswer answer, LogIndex index) =>
-        answer.FirstFailure is { } failure
-            ? new(database, ScriptOutcome.Failed, failure.Message)
-            : new(database, ScriptOutcome.Succeeded) { Index = index };
+    internal string OutcomeName => Outcome.ToString().ToLowerInvariant();
 
     internal JsonObject ToJson()
     {

@@ -41,11 +41,13 @@ internal static class ScriptRun
 
     /// <summary>Runs the script, and returns one result for each database, in the databases' order.</summary>
     /// <param name="databases">The selected databases.</param>
+    /// <param name="stopsOnError">Whether to run one database at a time, and skip the rest after an error.</param>
     /// <param name="run">Runs the script in one database, and returns an expected failure as a result.</param>
     /// <param name="report">Receives each result as soon as it and all earlier results are known.</param>
     /// <param name="stop">Skips the databases that haven't been started.</param>
     internal static async Task<ScriptResult[]> RunAsync(
         IReadOnlyList<DatabaseInfo> databases,
+        bool stopsOnError,
         Func<DatabaseInfo, Task<ScriptResult>> run,
         Action<ScriptResult>? report,
         CancellationToken stop
@@ -54,7 +56,7 @@ internal static class ScriptRun
         var results = new ScriptResult[databases.Count];
         var gate = new Lock();
         (int started, int reported, string? stopReason) = (0, 0, null);
-        await Task.WhenAll(Enumerable.Range(0, Concurrency).Select(_ => WorkAsync()));
+        await Task.WhenAll(Enumerable.Range(0, stopsOnError ? 1 : Concurrency).Select(_ => WorkAsync()));
         return results;
 
         async Task WorkAsync()
@@ -70,7 +72,8 @@ internal static class ScriptRun
                     : await run(database);
                 lock (gate)
                 {
-                    stopReason ??= result.StopsRun ? $"the run stopped after the error in {database.Name}" : null;
+                    bool stops = result.StopsRun || (stopsOnError && !result.IsDone);
+                    stopReason ??= stops ? $"the run stopped after the error in {database.Name}" : null;
                     results[at] = result;
                     while (reported < results.Length && results[reported] is { } next)
                     {

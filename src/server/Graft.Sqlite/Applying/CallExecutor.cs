@@ -124,7 +124,7 @@ internal sealed class CallExecutor(WriterSession session, EntryPipeline pipeline
         pipeline.Stepper.Pieces?.Restart();
         if (!call.Body.IsEmpty)
         {
-            SqlCommandHead head = SqlCommandCodec.ReadHead(call.Body, out items, int.MaxValue);
+            SqlCommandHead head = SqlCommandCodec.ReadHead(call.Body, out items, int.MaxValue, takesDryRun: false);
             items.Validate();
             pipeline.Stepper.IsChunked = head.AnswerBytesMax == int.MaxValue;
             Progress.Head = head with

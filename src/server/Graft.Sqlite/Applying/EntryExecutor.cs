@@ -68,7 +68,8 @@ internal sealed class EntryExecutor : IDisposable
         Progress.Head = SqlCommandCodec.ReadHead(
             body,
             out SqlItemReader items,
-            takesRowCounts: _session.Rules.ExpectsRowCounts
+            takesRowCounts: _session.Rules.ExpectsRowCounts,
+            takesDryRun: _session.Rules.HasDryRuns
         );
         items.Validate();
         return RunToEnd(items, isLoaded: false, at, skipped, hasLittleStack);
@@ -182,6 +183,11 @@ internal sealed class EntryExecutor : IDisposable
     private byte[] End(SqlAnswerMark start)
     {
         Validate(start);
+        if (Progress.Head.IsDryRun && Outcome.Refusal is null && !Outcome.HasFailedAtomically)
+        {
+            Outcome.Refuse(ResultCode.DryRun, SqlErrors.DryRun);
+        }
+
         bool undone = Outcome.Refusal is not null || Outcome.HasFailedAtomically;
         _pipeline.Connection.Write(isCommitted: !undone);
         if (undone)

@@ -245,6 +245,7 @@ internal static class RuleSets
         ChecksValuesFirst = true,
         ComparesRequests = true,
         ChecksAllValueTypes = true,
+        HasDryRuns = true,
     };
 
     /// <summary>

@@ -480,6 +480,9 @@ internal sealed record SqlRules
     /// </summary>
     public bool ChecksAllValueTypes { get; init; }
 
+    /// <summary>A request can be a dry run. Earlier sets refuse such a request as malformed.</summary>
+    public bool HasDryRuns { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

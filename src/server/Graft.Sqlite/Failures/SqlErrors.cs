@@ -264,6 +264,8 @@ internal partial class SqlErrors
 
     internal virtual string ReservedSavepoint => "savepoint names that begin with graft_ are reserved for Graft";
 
+    internal static string DryRun => "the request was a dry run, and was rolled back";
+
     internal virtual string CommitNotAlone =>
         "in an interactive transaction, COMMIT and ROLLBACK must be sent on their own; "
         + "over HTTP, use POST /api/v1/transactions/commit or DELETE /api/v1/transactions";

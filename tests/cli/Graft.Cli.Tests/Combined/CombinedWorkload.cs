@@ -171,7 +171,10 @@ internal sealed class CombinedWorkload(CombinedRun run, CombinedCluster cluster)
         IEnumerable<string> except = databases.SelectMany(static each =>
             each.Copy is var (name, _) ? ["--except", name] : Array.Empty<string>()
         );
-        await cluster.RunAsync(["command", "--all", Script, .. except]);
+        string[] migrate = ["command", "--all", Script, .. except];
+        await cluster.RunAsync([.. migrate, "--dry-run"]);
+        await cluster.RunAsync(migrate);
+        await cluster.RunAsync(["query", "--all", "SELECT * FROM migration", .. except]);
         foreach (AuditedDatabase database in databases)
         {
             Assert.True(

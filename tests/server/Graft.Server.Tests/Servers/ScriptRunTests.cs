@@ -17,6 +17,7 @@ public sealed class ScriptRunTests
 
         Task<ScriptResult[]> run = ScriptRun.RunAsync(
             databases,
+            stopsOnError: false,
             database => (running[database.Name] = new()).Task,
             result => reported.Add(result.Database),
             CancellationToken.None
@@ -43,6 +44,7 @@ public sealed class ScriptRunTests
 
         ScriptResult[] results = await ScriptRun.RunAsync(
             ScriptRun.Select(all, only: null, except: []),
+            stopsOnError: false,
             static _ => throw new InvalidOperationException("The script must not be sent."),
             report: null,
             CancellationToken.None
@@ -96,6 +98,31 @@ public sealed class ScriptRunTests
 
             return string.Join(' ', counts);
         }
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_request_can_be_a_dry_run_stop_at_an_error_and_check_the_version()
+    {
+        const string Script = "\"sql\":\"INSERT INTO t VALUES ('new'); CREATE TABLE added(a)\",\"user_version\":1";
+        await using var server = new TenantServer();
+        await server.InitializeAsync();
+        await server.ReadAsync("POST /db/execute", server.Root, """["CREATE TABLE added(a)"]""");
+
+        string stopped = await PostAsync($$"""{{{Script}},"stop_on_error":true}""");
+        await server.ReadAsync("POST /db/execute", server.Root, """["DROP TABLE added"]""");
+        string dry = await PostAsync($$"""{{{Script}},"dry_run":true}""");
+        string first = await PostAsync($$"""{{{Script}}}""");
+        string second = await PostAsync($$"""{{{Script}}}""");
+
+        Assert.Matches("""^409 .*"statement":1,"sql":"CREATE TABLE added.*1 failed, 2 skipped""", stopped);
+        Assert.Matches("""^200 (.*"outcome":"succeeded"}){3}.*"dry_run":true""", dry);
+        Assert.Matches("""^200 (.*"outcome":"succeeded","index"){3}""", first);
+        Assert.Matches("""^200 (.*"outcome":"current"){3}""", second);
+        Assert.Matches("^400", await PostAsync("""{"sql":"SELECT 1","user_version":0}"""));
+        Assert.Matches("^400", await PostAsync("""{"sql":"-- nothing","user_version":2}"""));
+
+        Task<string> PostAsync(string body) => server.AskAsync($"POST {Path}", server.Root, body);
     }
 
     private static DatabaseInfo Info(string name, DatabasePhase phase) => new(name, new GroupId(2), phase, 0, 0, 0);
