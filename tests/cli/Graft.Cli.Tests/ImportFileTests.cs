@@ -116,12 +116,12 @@ public sealed class ImportFileTests : IDisposable
         var options = new ImportOptions { AllowsShortRows = true };
 
         Assert.Equal(
-            "2 empty lines are skipped; use --short-rows to import each as a row with NULL",
+            "2 empty rows are skipped; use --keep-empty-rows to import each as NULL",
             Assert.Single(Read(Text).Notes)
         );
 
         RowFile file = Read(Text, options);
-        Assert.Empty(file.Notes);
+        Assert.Equal("2 empty rows are imported as NULL", Assert.Single(file.Notes));
         Assert.Equal([false, true, false, false, true], file.ReadRows().Select(static row => row.Values[0].IsNull));
         Assert.Equal(2, Read("a,b\n1,2\n\n3,4\n", options).Rows);
     }

@@ -53,7 +53,7 @@ public sealed class ImportNumberTests : IDisposable
     [InlineData(',', "1,5|2,25", "TEXT 1,5|2,25", "use --decimal comma")]
     [InlineData(',', "1.234|2.345", "REAL 1.234|2.345", "")]
     [InlineData(';', "820.150,00|1.300.000,00|15,50", "REAL 820150.00|1300000.00|15.50", "820.150,00 is stored")]
-    [InlineData(';', "1.234|12", "NUMERIC 1.234|12", "is read as 1.234; use --decimal comma")]
+    [InlineData(';', "1,234|12", "NUMERIC 1.234|12", "is read as 1.234; use --decimal point")]
     [InlineData(';', "2,5|1.234", "NUMERIC 2.5|1234", "'1.234' on line 3 is read as 1234; use --decimal point")]
     [InlineData(';', "2.5|1,234", "NUMERIC 2.5|1234", "'1,234' on line 3 is read as 1234; use --decimal comma")]
     [InlineData(';', "192.168.100.200", "TEXT 192.168.100.200", "")]
@@ -105,6 +105,34 @@ public sealed class ImportNumberTests : IDisposable
             StringComparison.Ordinal
         );
 
+    [Fact]
+    public void A_point_before_three_digits_between_semicolons_needs_a_flag()
+    {
+        string text = Csv(';', "800|1.250");
+
+        Failure refusal = Assert.Throws<FailureException>(() => Import(text)).Failure;
+
+        Assert.Equal("line 3: 1.250 in column a is ambiguous", refusal.Message);
+        Assert.Equal("INTEGER 800|1250", Import(text, new() { HasDecimalComma = true }).Stored);
+        Assert.Equal("REAL 800|1.250", Import(text, new() { HasDecimalComma = false }).Stored);
+        Assert.Equal("TEXT 800|1.250", Import(text, type: "TEXT").Stored);
+        Assert.Equal("REAL 0.5|1.250", Import(Csv(';', "0.5|1.250")).Stored);
+    }
+
+    [Theory]
+    [InlineData("4.4000000000000003552|-100.09999999999999432", "REAL 4.4|-100.1")]
+    [InlineData("4.4000000000000003552|0.1234567890123456789", "TEXT 4.4000000000000003552|0.1234567890123456789")]
+    [InlineData("Infinity|-Infinity|9.0e+999|1.5", "REAL Infinity|-Infinity|Infinity|1.5")]
+    public void The_reals_of_sqlite3_and_Python_stay_reals_and_long_decimals_keep_their_digits(
+        string numbers,
+        string stored
+    )
+    {
+        string text = string.Concat(numbers.Split('|').Select(static number => $"{{\"a\":{number}}}\n"));
+
+        Assert.Equal(stored, Import(text, format: ImportFormat.JsonLines).Stored);
+    }
+
     [Theory]
     [InlineData("b,a\n2.5,\"1,234\"\n", "INTEGER 1234")]
     [InlineData("b;a\n2,5;1.234\n", "INTEGER 1234")]
@@ -116,7 +144,8 @@ public sealed class ImportNumberTests : IDisposable
     [Theory]
     [InlineData("""{"a":12345678901234567891}""", "INTEGER", "line 1: 12345678901234567891 would be rounded", true)]
     [InlineData("""[{"a":-9007199254740993}]""", "REAL", "-9007199254740993 would be rounded", true)]
-    [InlineData("""{"a":19.989999999999998436}""", "REAL", null, true)]
+    [InlineData("""{"a":19.989999999999998436}""", "REAL", null, false)]
+    [InlineData("""{"a":19.991234567890123456}""", "REAL", null, true)]
     [InlineData("""{"a":"12345678901234567891"}""", "ANY", null, true)]
     [InlineData("""{"a":9007199254740993}""", "INTEGER", null, false)]
     [InlineData("""{"a":12345678901234567891}""", "TEXT", null, false)]

@@ -16,6 +16,7 @@ internal sealed class ColumnGuess
     private readonly NumberStats _withPoint = new(hasDecimalComma: false);
     private readonly NumberStats _withComma = new(hasDecimalComma: true);
     private bool _usesComma;
+    private bool _hasSemicolons;
     private bool _hasEmptyText;
     private bool _looksNumeric = true;
     private bool _hasTypedInteger;
@@ -34,7 +35,7 @@ internal sealed class ColumnGuess
         : !HasValues ? ""
         : Stats is { Numbers: > 0, Others: 0, Code: null }
         && (Stats.Rounded is null || AllowsRounding)
-        && !NeedsDecimalFlag
+        && !(NeedsDecimalFlag && !_hasSemicolons)
             ? Stats.Type
         : "TEXT";
 
@@ -58,7 +59,11 @@ internal sealed class ColumnGuess
     /// <summary>Whether the values have another meaning with the other decimal separator, as 1,234 has.</summary>
     internal bool IsAmbiguous { get; private set; }
 
-    /// <summary>Whether the file gives too little evidence to read the values' commas without a flag.</summary>
+    /// <summary>Whether the file gives too little evidence to read the values' separators without a flag.</summary>
+    /// <remarks>
+    /// Between semicolons, the values are numbers either way, so the import is refused. Elsewhere, a comma may also
+    /// separate the items of a list, so a new column keeps the text.
+    /// </remarks>
     internal bool NeedsDecimalFlag { get; private set; }
 
     /// <summary>True or false if the values prove that the decimal separator is a comma or a point.</summary>
@@ -171,6 +176,7 @@ internal sealed class ColumnGuess
     /// <param name="hasSemicolons">Whether semicolons separate the cells, as in locales with a decimal comma.</param>
     internal void ChooseDecimal(bool? specified, bool? proven, bool hasSemicolons)
     {
+        _hasSemicolons = hasSemicolons;
         if (_withPoint.Others != _withComma.Others)
         {
             // In other files, 1,5 may be a list, and 1.234.567 a version.
@@ -188,7 +194,7 @@ internal sealed class ColumnGuess
             bool? known = specified ?? (proven == true && !hasSemicolons ? null : proven);
             _usesComma = known ?? (hasSemicolons && hasComma);
             IsAmbiguous = specified is null && (hasComma || hasSemicolons);
-            NeedsDecimalFlag = known is null && hasComma && !hasSemicolons;
+            NeedsDecimalFlag = known is null && hasComma != hasSemicolons;
         }
     }
 

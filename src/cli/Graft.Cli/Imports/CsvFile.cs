@@ -14,7 +14,10 @@ internal sealed class CsvFile : RowFile
     private bool _keepsEmptyRows;
     private int _width;
     private bool _isSingleColumn;
-    private long _emptyLines;
+    private long _emptyRows;
+    private long _headerLine;
+    private string?[]? _header;
+    private (long Line, string?[] Cells)? _secondHeader;
 
     internal CsvFile(TextSource source, ImportOptions options, bool isCopy)
         : base(source)
@@ -53,7 +56,7 @@ internal sealed class CsvFile : RowFile
         + $", {Source.EncodingName}, {(HasNames ? "with a header row" : "no header row")}";
 
     internal override IEnumerable<ImportRow> ReadRows() =>
-        ReadCounted()
+        ReadData(NewHeaderCheck())
             .Select(row => new ImportRow(
                 row.Line,
                 [
@@ -76,15 +79,34 @@ internal sealed class CsvFile : RowFile
 
         // The file may be an export of the table, in which a row of NULLs looks like an empty row.
         _keepsEmptyRows =
-            Array.TrueForAll(targets, static target => target is { IsRequired: false })
-            && _options.ExistingColumns.All(column => column.IsGenerated || Array.IndexOf(targets, column) >= 0);
+            _options.KeepsEmptyRows
+            || (_isSingleColumn && _options.AllowsShortRows)
+            || (
+                Array.TrueForAll(targets, static target => target is { IsRequired: false })
+                && _options.ExistingColumns.All(column => column.IsGenerated || Array.IndexOf(targets, column) >= 0)
+            );
+
+        // A header with the names of the table's columns can't be a title.
+        if (_header is not null && !_options.AreColumnNames(_header))
+        {
+            _secondHeader = ExtraHeaders.FindSecond(
+                ReadData(NewHeaderCheck())
+                    .Take(SampledRecords)
+                    .Select(row => (row.Line, Array.ConvertAll(row.Cells, ValueOf)))
+            );
+        }
+
+        ExtraHeaders? headers = NewHeaderCheck();
         ColumnGuess[] guesses = [.. first.Select(_ => new ColumnGuess { AllowsRounding = _options.AllowsRounding })];
         var widths = new RowWidths(first.Length, HasNames, _options.AllowsShortRows);
-        long emptyAtEnd = 0;
-        long emptyRows = 0;
         bool hasCopyNull = false;
-        foreach ((long line, string?[] cells) in ReadAll())
+        foreach ((long line, string?[] cells) in ReadData(headers))
         {
+            if (!_options.AllowsMultiline)
+            {
+                StrayQuote.Check(line, cells, _shape, first.Length);
+            }
+
             widths.Add(line, cells);
             for (int column = 0; column < cells.Length; column++)
             {
@@ -92,15 +114,15 @@ internal sealed class CsvFile : RowFile
                 hasCopyNull |= cells[column] == CopyText.Null;
             }
 
-            bool isEmpty = !_shape.HasEscapes && Array.TrueForAll(cells, static cell => cell is null);
-            emptyRows += isEmpty && _keepsEmptyRows ? 1 : 0;
-            emptyAtEnd = isEmpty && !_keepsEmptyRows && cells.Length > 1 ? emptyAtEnd + 1 : 0;
             Rows++;
         }
 
-        if (emptyRows > 0)
+        if (_emptyRows > 0)
         {
-            Notes.Add($"{Words.Count(emptyRows, "empty row")} {(emptyRows == 1 ? "is" : "are")} imported as NULL");
+            Notes.Add(
+                $"{Words.Count(_emptyRows, "empty row")} {(_emptyRows == 1 ? "is" : "are")} "
+                    + (_keepsEmptyRows ? "imported as NULL" : "skipped; use --keep-empty-rows to import each as NULL")
+            );
         }
 
         if (hasCopyNull && _shape is { Separator: '\t', HasEscapes: false })
@@ -108,21 +130,11 @@ internal sealed class CsvFile : RowFile
             Notes.Add($"the file contains {CopyText.Null}; if PostgreSQL's COPY wrote it, use --format copy");
         }
 
-        // Spreadsheets export empty rows and columns that once had content.
-        Rows -= emptyAtEnd;
-        if (emptyAtEnd > 0)
+        if (headers is { Skipped: > 0 })
         {
             Notes.Add(
-                $"{Words.Count(emptyAtEnd, "empty row")} at the end of the file "
-                    + $"{(emptyAtEnd == 1 ? "is" : "are")} skipped"
-            );
-        }
-
-        if (_emptyLines > 0)
-        {
-            Notes.Add(
-                $"{Words.Count(_emptyLines, "empty line")} {(_emptyLines == 1 ? "is" : "are")} skipped; "
-                    + "use --short-rows to import each as a row with NULL"
+                $"{Words.Count(headers.Skipped, "extra header line")} {(headers.Skipped == 1 ? "is" : "are")} skipped, "
+                    + $"starting with line {Words.Number(headers.FirstSkipped)}"
             );
         }
 
@@ -171,6 +183,7 @@ internal sealed class CsvFile : RowFile
                 : throw new FormatException(EmptyFileMessage);
         }
 
+        _headerLine = reader.Line;
         if (_options.HasNames is { } hasHeader)
         {
             HasNames = hasHeader;
@@ -182,8 +195,16 @@ internal sealed class CsvFile : RowFile
         else
         {
             ColumnGuess[] rest = [.. first.Select(static _ => new ColumnGuess())];
+            string?[]? second = null;
             for (int record = 0; record < SampledRecords && ReadRecord(reader) is { } cells; record++)
             {
+                // A repeated header says nothing about the types of the columns.
+                if (cells.AsSpan().SequenceEqual(first) && second is not null)
+                {
+                    continue;
+                }
+
+                second ??= cells;
                 for (int column = 0; column < Math.Min(first.Length, cells.Length); column++)
                 {
                     rest[column].Add(ValueOf(cells[column]), reader.Line);
@@ -191,13 +212,16 @@ internal sealed class CsvFile : RowFile
             }
 
             HasNames = HeaderGuess.HasNames(
+                _headerLine,
                 [.. first.Select(ValueOf)],
+                second ?? [],
                 rest,
                 [.. _options.ExistingColumns.Select(static column => column.Name)],
                 _options.SkippedLines > 0
             );
         }
 
+        _header = HasNames ? first : null;
         if (!HasNames && _options.AllowsShortRows)
         {
             first = new string?[ReadAll().Max(static row => row.Cells.Length)];
@@ -222,13 +246,15 @@ internal sealed class CsvFile : RowFile
 
     private void NameColumns(string?[] names, ColumnGuess[] guesses)
     {
-        // Several unnamed columns suggest a title above the table, or headings for groups of columns.
+        // Unnamed columns suggest a title above the table, or headings for groups of columns. A single one is common
+        // for an index, which has names to its right.
         int unnamed = names.Where((name, column) => string.IsNullOrEmpty(name) && guesses[column].HasValues).Count();
-        if (HasNames && _options.HasNames is null && unnamed > 1)
+        bool isTitle = unnamed > 1 || (unnamed == 1 && names.Skip(1).All(string.IsNullOrEmpty) && names.Length > 1);
+        if (HasNames && _options.HasNames is null && isTitle)
         {
             throw new FormatException(
-                $"the first row has names for only {names.Length - unnamed} of {names.Length} columns; "
-                    + "use --skip-lines if the header is further down, or --header to use this row anyway"
+                $"line {Words.Number(_headerLine)} has names for only {names.Length - unnamed} of {names.Length} "
+                    + "columns; use --skip-lines if the header is further down, or --header to use this row anyway"
             );
         }
 
@@ -300,15 +326,26 @@ internal sealed class CsvFile : RowFile
         return cells;
     }
 
-    // Reads the records that Survey counted, which excludes the empty rows at the end.
-    private IEnumerable<(long Line, string?[] Cells)> ReadCounted()
+    // Reads the records that are rows. Spreadsheets export empty rows that once had content, or that separate groups.
+    private IEnumerable<(long Line, string?[] Cells)> ReadData(ExtraHeaders? headers)
     {
-        using IEnumerator<(long Line, string?[] Cells)> all = ReadAll().GetEnumerator();
-        for (long row = 0; row < Rows && all.MoveNext(); row++)
+        _emptyRows = 0;
+        foreach ((long line, string?[] cells) in ReadAll())
         {
-            yield return all.Current;
+            bool isEmpty = !_shape.HasEscapes && Array.TrueForAll(cells, static cell => cell is null);
+            _emptyRows += isEmpty ? 1 : 0;
+            if (isEmpty ? _keepsEmptyRows : headers?.IsData(line, cells) ?? true)
+            {
+                yield return (line, cells);
+            }
         }
     }
+
+    // COPY writes nothing but rows, and a header only on request.
+    private ExtraHeaders? NewHeaderCheck() =>
+        _header is null || _shape.HasEscapes
+            ? null
+            : new ExtraHeaders(_header, _secondHeader, _options.SkipsExtraHeaders);
 
     private IEnumerable<(long Line, string?[] Cells)> ReadAll()
     {
@@ -319,20 +356,12 @@ internal sealed class CsvFile : RowFile
             ReadRecord(reader);
         }
 
-        _emptyLines = 0;
         while (true)
         {
             // With a single column, graft sql and sqlite3 write a NULL as an empty line.
             while (_isSingleColumn && reader.TryReadEmptyLine())
             {
-                if (_options.AllowsShortRows || _keepsEmptyRows)
-                {
-                    yield return (reader.Line, [null]);
-                }
-                else
-                {
-                    _emptyLines++;
-                }
+                yield return (reader.Line, [null]);
             }
 
             if (ReadRecord(reader) is not { } cells)

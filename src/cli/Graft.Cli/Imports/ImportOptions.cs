@@ -31,6 +31,18 @@ internal sealed record ImportOptions
     /// <summary>Whether to accept even those short rows that look like a footer or a truncated line.</summary>
     internal bool AllowsShortRows { get; init; }
 
+    /// <summary>Whether to skip or keep the records that <see cref="ExtraHeaders"/> finds; null to refuse.</summary>
+    internal bool? SkipsExtraHeaders { get; init; }
+
+    /// <summary>Whether a quoted cell may contain lines that look like rows.</summary>
+    internal bool AllowsMultiline { get; init; }
+
+    /// <summary>Whether a record of empty cells is a row of NULLs, whatever the table.</summary>
+    internal bool KeepsEmptyRows { get; init; }
+
+    /// <summary>The path of the list of rows in a JSON object (see <see cref="JsonRowList"/>).</summary>
+    internal string? RowsPath { get; init; }
+
     /// <summary>Whether numbers with more digits than a REAL holds may be rounded.</summary>
     internal bool AllowsRounding { get; init; }
 

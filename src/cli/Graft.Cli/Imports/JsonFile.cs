@@ -1,64 +1,99 @@
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>A file of JSON rows: one object per line, an array of objects, or a <see cref="JsonResult"/>.</summary>
-internal sealed partial class JsonFile(TextSource source, ImportOptions options) : RowFile(source)
+/// <summary>A file of JSON rows: a sequence of objects, an array of objects, or a <see cref="JsonResult"/>.</summary>
+internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFile(source)
 {
-    private bool _isArray;
-    private bool _isIndented;
-    private bool _hasNaN;
+    private readonly JsonDocuments _documents = new(source);
+    private bool _hasList;
+    private bool _hasPrintedReal;
+    private bool _hasLongDecimal;
+    private bool _keepsAllDigits;
     private string? _firstRounded;
+    private string? _doubt;
     private JsonResult? _result;
 
     internal override string ReadAs =>
         (
-            _isArray ? "a JSON array of objects"
+            _hasList ? "a JSON array of objects"
             : _result is null ? "one JSON object per line"
             : "a query result in JSON"
         ) + $", {Source.EncodingName}";
 
-    internal override IEnumerable<ImportRow> ReadRows() => _isArray ? ReadArray() : ReadLines();
+    internal override IEnumerable<ImportRow> ReadRows()
+    {
+        bool isFirst = true;
+        long elements = 0;
+        foreach ((long line, JsonElement root) in _documents.Read())
+        {
+            _result = isFirst && options.RowsPath is null ? ReadResult(root) : _result;
+            if (_result is null)
+            {
+                foreach (ImportRow row in RowsOf(line, root))
+                {
+                    yield return row;
+                }
+            }
+            else if (isFirst)
+            {
+                foreach ((int at, JsonElement row) in _result.Rows.Index())
+                {
+                    yield return new ImportRow(at + 1, ValuesOf(_result, row, $"row {Words.Number(at + 1L)}"));
+                }
+            }
+            else if (_result.IsRow(root))
+            {
+                yield return new ImportRow(line, ValuesOf(_result, root, $"line {Words.Number(line)}"));
+            }
+
+            isFirst = false;
+        }
+
+        IEnumerable<ImportRow> RowsOf(long line, JsonElement root)
+        {
+            string location = $"line {Words.Number(line)}";
+            bool isArray = root.ValueKind == JsonValueKind.Array;
+            IEnumerable<JsonElement> items = isArray ? root.EnumerateArray() : [root];
+            if (options.RowsPath is { } path and not JsonRowList.Self)
+            {
+                (items, isArray) = (items.SelectMany(each => JsonRowList.Select(each, path, location)), true);
+            }
+
+            _hasList |= isArray;
+            foreach (JsonElement item in items)
+            {
+                elements++;
+                SqlValue[] values = ValuesOf(item, isArray ? $"element {Words.Number(elements)}" : location);
+                _doubt =
+                    elements == 1 && options.RowsPath is null ? JsonRowList.FindDoubt(item, $"on {location}") : null;
+                yield return new ImportRow(isArray ? elements : line, values);
+            }
+        }
+    }
 
     private protected override void Survey()
     {
         HasNames = true;
-        using (StreamReader text = Source.OpenText())
-        {
-            while (text.Peek() is ' ' or '\t' or '\r' or '\n')
-            {
-                _ = text.Read();
-            }
+        GuessTypes();
 
-            _isArray = text.Peek() == '[';
-            _isIndented = text.Read() == '{' && text.Peek() is '\r' or '\n';
+        // Among numbers that really have this many digits, a few are close to a REAL by chance.
+        if (_hasPrintedReal && _hasLongDecimal)
+        {
+            _keepsAllDigits = true;
+            Clear();
+            GuessTypes();
         }
 
-        try
+        // An existing table with the object's keys shows that the object is a row.
+        if (_doubt is not null && !options.AreColumnNames([.. Columns]))
         {
-            foreach (ImportRow row in ReadRows())
-            {
-                Rows++;
-                for (int column = 0; column < row.Values.Length; column++)
-                {
-                    Guesses[column].Add(row.Values[column], _isArray || _result is not null ? 0 : row.Line);
-                }
-            }
-        }
-        catch (InvalidOperationException invalid)
-        {
-            // JsonElement validates a key or a string only when it is decoded.
-            throw new FormatException(
-                $"row {Words.Number(Rows + 1)} has invalid Unicode (a lone surrogate): {invalid.Message}",
-                invalid
-            );
+            throw new FormatException(_doubt);
         }
 
-        if (_hasNaN)
+        if (_documents.HasNaN)
         {
             Notes.Add("NaN is not valid JSON, and is imported as NULL");
         }
@@ -85,39 +120,26 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
         }
     }
 
-    private IEnumerable<ImportRow> ReadLines()
+    private void GuessTypes()
     {
-        using StreamReader text = Source.OpenText();
-        long line = 0;
-        bool isFirst = true;
-        while ((_isIndented && isFirst ? text.ReadToEnd() : text.ReadLine()) is { } each)
+        try
         {
-            line++;
-            if (string.IsNullOrWhiteSpace(each))
+            foreach (ImportRow row in ReadRows())
             {
-                continue;
-            }
-
-            using JsonDocument document = Parse(WithoutNaN(each), line);
-            JsonElement root = document.RootElement;
-            _result = isFirst ? ReadResult(root) : _result;
-            if (_result is null)
-            {
-                yield return new ImportRow(line, ValuesOf(root, $"line {Words.Number(line)}"));
-            }
-            else if (isFirst)
-            {
-                foreach ((int at, JsonElement row) in _result.Rows.Index())
+                Rows++;
+                for (int column = 0; column < row.Values.Length; column++)
                 {
-                    yield return new ImportRow(at + 1, ValuesOf(_result, row, $"row {Words.Number(at + 1L)}"));
+                    Guesses[column].Add(row.Values[column], _hasList || _result is not null ? 0 : row.Line);
                 }
             }
-            else if (_result.IsRow(root))
-            {
-                yield return new ImportRow(line, ValuesOf(_result, root, $"line {Words.Number(line)}"));
-            }
-
-            isFirst = false;
+        }
+        catch (InvalidOperationException invalid)
+        {
+            // JsonElement validates a key or a string only when it is decoded.
+            throw new FormatException(
+                $"row {Words.Number(Rows + 1)} has invalid Unicode (a lone surrogate): {invalid.Message}",
+                invalid
+            );
         }
     }
 
@@ -139,51 +161,6 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
 
     private SqlValue[] ValuesOf(JsonResult result, JsonElement row, string location) =>
         [.. result.CellsOf(row, location).Select(cell => Untag(cell, location) ?? ValueOf(cell))];
-
-    private IEnumerable<ImportRow> ReadArray()
-    {
-        using StreamReader text = Source.OpenText();
-        using JsonDocument document = JsonDocument.Parse(WithoutNaN(text.ReadToEnd()));
-        long row = 0;
-        foreach (JsonElement element in document.RootElement.EnumerateArray())
-        {
-            row++;
-            yield return new ImportRow(row, ValuesOf(element, $"element {Words.Number(row)}"));
-        }
-    }
-
-    // Python's json module writes a missing float as NaN (https://docs.python.org/3/library/json.html).
-    private string WithoutNaN(string json) =>
-        json.Contains("NaN", StringComparison.Ordinal)
-            ? StringOrNaN()
-                .Replace(json, match =>
-                {
-                    _hasNaN |= match.Value == "NaN";
-                    return match.Value == "NaN" ? "null" : match.Value;
-                })
-            : json;
-
-    // The closing quote is optional, so an unterminated string is scanned only once.
-    [GeneratedRegex(
-        """
-            "(?>[^"\\]+|\\.)*"?|NaN
-            """,
-        RegexOptions.ExplicitCapture,
-        matchTimeoutMilliseconds: -1
-    )]
-    private static partial Regex StringOrNaN();
-
-    private static JsonDocument Parse(string text, long line)
-    {
-        try
-        {
-            return JsonDocument.Parse(text);
-        }
-        catch (JsonException exception)
-        {
-            throw new FormatException($"line {Words.Number(line)} is not valid JSON: {exception.Message}", exception);
-        }
-    }
 
     private SqlValue[] ValuesOf(JsonElement element, string location)
     {
@@ -267,13 +244,28 @@ internal sealed partial class JsonFile(TextSource source, ImportOptions options)
                 return options.Nulls.Contains(text, StringComparer.Ordinal) ? SqlValue.Null : SqlValue.FromText(text);
             case JsonValueKind.Number when value.TryGetInt64(out long integer):
                 return SqlValue.FromInteger(integer);
-            case JsonValueKind.Number when !NumberText.IsRounded(value.GetRawText(), isReal: true):
-                return SqlValue.FromReal(double.Parse(value.GetRawText(), CultureInfo.InvariantCulture));
-            case JsonValueKind.Number when options.AllowsRounding && value.GetRawText().AsSpan().ContainsAny(".eE"):
-                _firstRounded ??= value.GetRawText();
-                return SqlValue.FromReal(double.Parse(value.GetRawText(), CultureInfo.InvariantCulture));
+            case JsonValueKind.Number:
+                return NumberOf(value.GetRawText());
             default:
-                return SqlValue.FromText(Encoding.UTF8.GetBytes(value.GetRawText()));
+                return SqlValue.FromText(value.GetRawText());
         }
+    }
+
+    private SqlValue NumberOf(string text)
+    {
+        // SQLite writes an infinity as a number that overflows.
+        bool isReal =
+            text.AsSpan().TrimStart('-') is "9e999" or "1e999" or "9.0e+999"
+            || !NumberText.IsRounded(text, isReal: true);
+        if (!isReal && text.AsSpan().ContainsAny(".eE"))
+        {
+            bool isPrinted = !_keepsAllDigits && NumberText.IsPrintedReal(text);
+            _hasPrintedReal |= isPrinted;
+            _hasLongDecimal |= !isPrinted;
+            _firstRounded ??= !isPrinted && options.AllowsRounding ? text : null;
+            isReal = isPrinted || options.AllowsRounding;
+        }
+
+        return isReal ? SqlValue.FromReal(double.Parse(text, CultureInfo.InvariantCulture)) : SqlValue.FromText(text);
     }
 }

@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json;
 
 namespace Graft.Cli;
 
@@ -51,8 +50,7 @@ internal abstract class RowFile(TextSource source)
             file.Survey();
             return file;
         }
-        catch (Exception exception)
-            when (exception is FormatException or JsonException or IOException or DecoderFallbackException)
+        catch (Exception exception) when (exception is FormatException or IOException or DecoderFallbackException)
         {
             throw source.Unreadable(exception);
         }
@@ -64,6 +62,15 @@ internal abstract class RowFile(TextSource source)
     internal abstract IEnumerable<ImportRow> ReadRows();
 
     private protected abstract void Survey();
+
+    /// <summary>Discards the columns and the row count, for another analysis.</summary>
+    private protected void Clear()
+    {
+        _positions.Clear();
+        _columns.Clear();
+        _guesses.Clear();
+        Rows = 0;
+    }
 
     /// <summary>The position of a column, ignoring case; -1 if there is none.</summary>
     private protected int IndexOfColumn(string name) => _positions.GetValueOrDefault(name, -1);

@@ -57,7 +57,10 @@ internal sealed class RowWidths(int width, bool hasHeader, bool allowsShortRows)
             + $"with line {Words.Number(_firstShort.Line)}; the missing cells are imported as NULL";
 
     private FormatException Short(long line, int cells, string cause) =>
-        new($"{Describe(line, cells)}; {cause}. To import the missing cells as NULL, use --short-rows");
+        new(
+            $"{Describe(line, cells)}; {cause}. "
+                + "Fix or delete the line. To import the missing cells as NULL, use --short-rows"
+        );
 
     private string Describe(long line, int cells) =>
         $"line {Words.Number(line)} has {Words.Count(cells, "cell")}, but the first row has {width}";

@@ -111,6 +111,24 @@ internal static class NumberText
     }
 
     /// <summary>
+    /// Whether a number is a REAL as <c>sqlite3 -json</c> prints it: with up to 20 digits, the last of which are
+    /// inexact. For example, 4.4 becomes 4.4000000000000003552 instead of 4.4000000000000003553.
+    /// </summary>
+    internal static bool IsPrintedReal(string text)
+    {
+        const decimal Tolerance = 5e-18m;
+        double value = double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+        (string digits, long exponent) = DigitsOf(text);
+        return digits.Length is > DigitsMax + 1 and <= 20
+            && double.IsNormal(value)
+            && DigitsOf(value.ToString("E24", CultureInfo.InvariantCulture)) is var exact
+            && exact.Exponent == exponent
+            && Math.Abs((FractionOf(digits) / FractionOf(exact.Digits)) - 1) <= Tolerance;
+
+        static decimal FractionOf(string digits) => decimal.Parse($"0.{digits}", CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>
     /// Whether a person would read the string as a number, in any notation: 007, 1.50, 12E3, 1,234.5, -3 %.
     /// </summary>
     internal static bool LooksLikeNumber(string text)

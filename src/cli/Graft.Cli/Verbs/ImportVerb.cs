@@ -81,6 +81,26 @@ internal static class ImportVerb
     {
         Description = "Import a row that has too few cells, even if the row looks like a footer or appears truncated",
     };
+    private static readonly Option<string?> Extra = Globals.Choice(
+        ExtraHeaders.Flag,
+        null,
+        "Skip or keep lines that repeat the header, underline it or look like a second header",
+        "skip",
+        "keep"
+    );
+    private static readonly Option<bool> Multiline = new(StrayQuote.Flag)
+    {
+        Description = "Accept a quoted cell that spans lines, even if those lines look like rows",
+    };
+    private static readonly Option<bool> EmptyRows = new("--keep-empty-rows")
+    {
+        Description = "Import a row of empty cells as a row of NULLs instead of skipping it",
+    };
+    private static readonly Option<string?> RowsPath = new(JsonRowList.Flag)
+    {
+        Description = "The key of the list of rows in a JSON object, such as data.items, or . for the object itself",
+        HelpName = "key",
+    };
     private static readonly Option<string?> Skip = new("--skip")
     {
         Description = "Skip this many rows or statements, to resume an earlier import",
@@ -112,6 +132,10 @@ internal static class ImportVerb
                 Decimal,
                 Round,
                 ShortRows,
+                Extra,
+                Multiline,
+                EmptyRows,
+                RowsPath,
                 NoQuotes,
                 SkipLines,
                 Skip,
@@ -127,8 +151,9 @@ internal static class ImportVerb
                 "as 99.90, 1.5e3, 1,234.50 and 1.234,50 are stored as numbers. In a numeric",
                 "column, markers such as N/A are stored as NULL. Codes such as 007 and version",
                 "numbers such as 1.9 and 1.10 are stored as text. The command prints a note that",
-                "explains each such choice of type. If a file can't be imported without altering",
-                "its data, the command rejects the file before it sends any rows.",
+                "explains each such choice of type. If a file can be read in two ways, or can't be",
+                "imported without altering its data, the command rejects it before it sends any",
+                "rows, and names the line and the flags that decide.",
                 "Rows are committed in batches of up to 2,000 rows or half a megabyte. If the",
                 "import stops early, graft import prints a command that you can run to resume it,",
                 "unless the outcome of the last batch is unknown. A transaction in a SQL file is",
@@ -368,6 +393,11 @@ internal static class ImportVerb
         CancellationToken cancellation
     )
     {
+        if (format != ImportFormat.JsonLines && run.Typed.GetValue(RowsPath) is not null)
+        {
+            throw Failure.Usage($"{RowsPath.Name} applies only to JSON files");
+        }
+
         string table = run.Typed.GetValue(Table)
             ?? (
                 source.Path == TextSource.Input
@@ -492,6 +522,16 @@ internal static class ImportVerb
             },
             AllowsRounding = run.Typed.GetValue(Round),
             AllowsShortRows = run.Typed.GetValue(ShortRows),
+            SkipsExtraHeaders = run.Typed.GetValue(Extra) switch
+            {
+                null => null,
+                "skip" => true,
+                "keep" => false,
+                var other => throw Failure.Usage($"{Extra.Name}: expected skip or keep, found '{other}'"),
+            },
+            AllowsMultiline = run.Typed.GetValue(Multiline),
+            KeepsEmptyRows = run.Typed.GetValue(EmptyRows),
+            RowsPath = run.Typed.GetValue(RowsPath),
             ExistingColumns = existingColumns,
         };
     }
@@ -528,6 +568,10 @@ internal static class ImportVerb
                         Decimal,
                         Round,
                         ShortRows,
+                        Extra,
+                        Multiline,
+                        EmptyRows,
+                        RowsPath,
                         NoQuotes,
                         SkipLines,
                         SplitTransactions,

@@ -21,7 +21,7 @@ public sealed class DeclaredTypeTests(ImportServer server) : IClassFixture<Impor
     [InlineData("BOOLEAN", "jsonl", """[{"a":true},{"a":"t"}]""", "1 't'", "'t' is passed to SQLite as text")]
     [InlineData("INTEGER", "csv", "id,a\n1,t\n2,f\n", "1 0", "stored as 1 and 0")]
     [InlineData("INTEGER", "csv", "id,a\n1,5\n2,f\n", "5 'f'", "is not a number")]
-    [InlineData("TEXT", "csv", "id,a\n1,t\n2,\\x00\n,\n", @"'t' '\x00'", "1 empty row at the end")]
+    [InlineData("TEXT", "csv", "id,a\n1,t\n2,\\x00\n,\n", @"'t' '\x00'", "1 empty row is skipped")]
     [InlineData("TEXT", "copy", "1\ta\\tb\n2\t\n3\t\\N\n4\t\\\\N\n\\.\n\n", "'a\tb' '' NULL '\\N'", "COPY")]
     [InlineData("TEXT", "tsv", "1\t\\N\n", @"'\N'", "use --format copy")]
     [InlineData("", "csv", "id,a\n1,5\n", "'5'", "no declared type")]

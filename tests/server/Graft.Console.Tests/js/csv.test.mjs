@@ -69,3 +69,26 @@ test('A row with more fields than the header is rejected with its row number', (
   assert.throws(() => readSheet('a,b\n1,2\n1,2,3\n'), /Row 2 has 3 fields, but the header has only 2/);
   assert.throws(() => readSheet('a,b\n'), /at least one row/);
 });
+
+test('A line that may not be a row is refused with its number', () => {
+  for (const [text, problem] of [
+    ['id,n\n1,"a\nb"\n\ufeffID,n\n2,c\n', /Line 4 repeats the header/],
+    ['id,name\n--,----\n1,a\n', /Line 2 only underlines/],
+    ['Sales,January\n\nitem,n\nx,1\ny,2\n', /Line 3 looks like a header/],
+    ['Staff,\nname,city\nada,london\n', /Line 1 has no names/],
+    ['id\tt\ty\n1\t"a\t9\n2\tb\t8\n3\t12"\t7\n', /Line 2 starts a quoted field/],
+    ['id,t\n1,"big" al\n', /Line 2 has text after a closing quote/],
+  ]) {
+    assert.throws(() => readSheet(text), problem);
+  }
+
+  assert.equal(readSheet('name,address\nann,"1 Main St\nSpringfield, IL"\n').rows.length, 1);
+  assert.equal(readSheet('name,score\nann,N/A\nbob,5\ncy,7\n').rows.length, 3);
+});
+
+test('A point before three digits between semicolons is refused for a numeric column', () => {
+  const table = { name: 't', columns: ['a', 'b'].map(name => ({ name, type: 'REAL', generated: false })) };
+
+  assert.throws(() => storeSheet(readSheet('a;b\n1;800\n2;1.250\n'), 't', table), /“1.250” in row 2 is ambiguous/);
+  assert.equal(storeSheet(readSheet('a;b\n1;0.5\n2;1.250\n'), 't', table).length, 1);
+});

@@ -1,6 +1,7 @@
 // @ts-check
 // Parses CSV files, as written by hand or by spreadsheets, for import into a table.
 
+import { checkEntries } from './ambiguity.js';
 import { unique } from './formats.js';
 import { quoteName } from './keywords.js';
 
@@ -40,7 +41,8 @@ export function decode(bytes) {
 /** @param {string} text The first line holds the column names. @returns {Sheet} */
 export function readSheet(text) {
   const separator = separatorOf(text);
-  const lines = fieldsOf(text, separator);
+  const entries = entriesOf(text, separator);
+  const lines = entries.map(entry => entry.fields);
   const [names = [], ...rest] = lines.slice(lines.findIndex(hasValues));
   const records = rest.filter(row => hasValues(row) || row.length === names.length);
   const rows = records.filter(hasValues);
@@ -50,8 +52,17 @@ export function readSheet(text) {
   }
 
   if (long >= 0) {
-    throw new Error(`Row ${long + 1} has ${rows[long].length} fields, but the header has only ${names.length}.`);
+    throw new Error(
+      `Row ${long + 1} has ${rows[long].length} fields, but the header has only ${names.length}. ` +
+        'Delete any title above the header, and quote the fields that contain a separator.',
+    );
   }
+
+  checkEntries(
+    entries.filter(entry => hasValues(entry.fields)),
+    separator,
+    missing,
+  );
 
   const hasCommas = separator === ';';
   /** @type {string[]} */
@@ -88,10 +99,11 @@ function separatorOf(text) {
   return [',', ';', '\t', '|'].reduce((best, each) => (times(each) > times(best) ? each : best));
 }
 
-/** @param {string} text @param {string} separator @returns {(string | null)[][]} An unquoted empty field is null. */
-function fieldsOf(text, separator) {
-  /** @type {(string | null)[][]} */
+/** Returns the records. An unquoted empty field is null. @param {string} text @param {string} separator */
+function entriesOf(text, separator) {
+  /** @type {import('./ambiguity.js').Entry[]} */
   const rows = [];
+  let [line, breaks] = [1, 0];
   /** @type {(string | null)[]} */
   let row = [];
   const plain = new RegExp(`[^\\r\\n${separator === '|' ? '\\|' : separator}]*`, 'y');
@@ -101,7 +113,15 @@ function fieldsOf(text, separator) {
     const inQuotes = quoted.exec(text);
     plain.lastIndex = inQuotes ? quoted.lastIndex : at;
     const rest = plain.exec(text)?.[0] ?? '';
-    row.push(inQuotes ? inQuotes[1].replaceAll('""', '"') + rest.trimEnd() : rest || null);
+    if (inQuotes && rest.trim()) {
+      throw new Error(
+        `Line ${line} has text after a closing quote. Double the quotes inside a field, ` +
+          'or use graft import with --no-quotes if the quotes are text.',
+      );
+    }
+
+    breaks += inQuotes?.[1].match(/\r\n?|\n/g)?.length ?? 0;
+    row.push(inQuotes ? inQuotes[1].replaceAll('""', '"') : rest || null);
     at = plain.lastIndex;
     const isEnd = text[at] !== separator;
     at += text.startsWith('\r\n', at) ? 2 : 1;
@@ -110,8 +130,8 @@ function fieldsOf(text, separator) {
     }
 
     if (isEnd || at >= text.length) {
-      rows.push(row);
-      row = [];
+      rows.push({ line, fields: row });
+      [row, line, breaks] = [[], line + breaks + 1, 0];
     }
   }
 
@@ -178,6 +198,16 @@ function kindFor(declared, found, fields) {
           : found;
 }
 
+/**
+ * Finds a field such as 1.250, which SQLite reads as 1.25, unless another field has a decimal point beyond doubt.
+ * @param {(string | null)[]} fields
+ */
+function findAmbiguous(fields) {
+  const isGrouped = (/** @type {string | null} */ field) => /^\s*[-+]?[1-9]\d{0,2}\.\d{3}\s*$/.test(field ?? '');
+  const hasPoint = fields.some(field => /^-?\d*\.\d+$/.test(field ?? '') && !isGrouped(field));
+  return hasPoint ? -1 : fields.findIndex(isGrouped);
+}
+
 /** @param {string} field */
 const booleanOf = field =>
   /^\s*(t|true|y|yes|on)\s*$/i.test(field) ? '1' : /^\s*(f|false|n|no|off)\s*$/i.test(field) ? '0' : null;
@@ -221,6 +251,14 @@ export function storeSheet(sheet, name, table) {
 
     const fields = rows.map(row => row[at] ?? null);
     const type = same ? kindFor(same.type, column.type, fields) : column.type;
+    const grouped = type === 'NUMERIC' && sheet.hasCommas ? findAmbiguous(fields) : -1;
+    if (grouped >= 0 && !same?.generated) {
+      throw new Error(
+        `“${fields[grouped]}” in row ${grouped + 1} is ambiguous. Remove the point if it separates thousands, ` +
+          'replace it with a comma if it separates decimals, or use graft import with --decimal.',
+      );
+    }
+
     const values = fields.map(field => (field === null ? 'null' : jsonOf(field, type, sheet.hasCommas)));
     return same?.generated ? [] : [{ name: (same ?? column).name, type, values }];
   });

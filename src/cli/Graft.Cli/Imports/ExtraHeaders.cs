@@ -1,0 +1,149 @@
+namespace Graft.Cli;
+
+/// <summary>
+/// Finds the records below a header that may not be data: the header again, a line that underlines it, or a second row
+/// of names. Only the user knows whether they are, so they are refused unless <c>--extra-headers</c> is given.
+/// </summary>
+/// <param name="header">The file's header.</param>
+/// <param name="second">The result of <see cref="FindSecond"/>.</param>
+/// <param name="skips">Whether to skip such records; null to refuse them.</param>
+internal sealed class ExtraHeaders(string?[] header, (long Line, string?[] Cells)? second, bool? skips)
+{
+    internal const string Flag = "--extra-headers";
+
+    // One number below a word is too little evidence that the word is a name.
+    private const int NumbersMin = 2;
+
+    private readonly string[] _names = [.. header.Select(NameOf)];
+    private bool _followsHeader = true;
+
+    /// <summary>The number of records that were skipped.</summary>
+    internal long Skipped { get; private set; }
+
+    /// <summary>The line of the first one.</summary>
+    internal long FirstSkipped { get; private set; }
+
+    /// <summary>
+    /// Returns the first complete record if it looks like a header: neither it nor an earlier record has a number, and
+    /// in some column it has a word above nothing but numbers. The header is then often a title.
+    /// </summary>
+    internal static (long Line, string?[] Cells)? FindSecond(IEnumerable<(long Line, string?[] Cells)> records)
+    {
+        (long Line, string?[] Cells)? first = null;
+        ColumnGuess[] below = [];
+        int[] counts = [];
+        foreach ((long line, string?[] cells) in records)
+        {
+            if (first is not { Cells: var names })
+            {
+                if (Array.Exists(cells, static cell => cell is not null && NumberText.LooksLikeNumber(cell)))
+                {
+                    return null;
+                }
+
+                if (!Array.Exists(cells, string.IsNullOrEmpty))
+                {
+                    first = (line, cells);
+                    (below, counts) = ([.. cells.Select(static _ => new ColumnGuess())], new int[cells.Length]);
+                }
+            }
+            else if (!Repeats(cells, names))
+            {
+                for (int column = 0; column < Math.Min(names.Length, cells.Length); column++)
+                {
+                    below[column].Add(cells[column], line);
+                    counts[column] += cells[column] is { } cell && NumberText.LooksLikeNumber(cell) ? 1 : 0;
+                }
+            }
+        }
+
+        return
+            first is { Cells: var words }
+            && words
+                .Where((word, column) => below[column].IsNumeric && counts[column] >= NumbersMin && IsName(word!))
+                .Any()
+            ? first
+            : null;
+
+        static bool IsName(string word) => !MissingValue.IsMarker(word) && WrittenValue.Infinity(word) is null;
+    }
+
+    /// <summary>Returns whether the next record is data.</summary>
+    /// <exception cref="FormatException">The record may not be data, and the user hasn't decided.</exception>
+    internal bool IsData(long line, string?[] cells)
+    {
+        if (skips == false)
+        {
+            return true;
+        }
+
+        bool isRepeated = Repeats(cells, _names);
+        if (!isRepeated && IsReordered(cells))
+        {
+            throw new FormatException(
+                $"line {Words.Number(line)} repeats the header's names in another order; import each part of the file "
+                    + $"separately, or use {Flag} keep if the line is data"
+            );
+        }
+
+        string? doubt =
+            isRepeated ? "repeats the header"
+            : _followsHeader && IsUnderline(cells) ? "only underlines the header"
+            : second is { Cells: var names } && Repeats(cells, names) ? "looks like a header, with names above numbers"
+            : null;
+        _followsHeader = doubt is not null;
+        if (doubt is null)
+        {
+            return true;
+        }
+
+        if (skips is null)
+        {
+            string title =
+                line == second?.Line ? $"use --skip-lines {line - 1} if the lines above it are a title, " : "use ";
+            throw new FormatException(
+                $"line {Words.Number(line)} {doubt}; {title}{Flag} skip to omit such lines, or {Flag} keep to import "
+                    + "them as rows"
+            );
+        }
+
+        FirstSkipped = Skipped++ == 0 ? line : FirstSkipped;
+        return false;
+    }
+
+    // In concatenated files, a byte order mark precedes the first name, and keeps its quotes from being removed.
+    private static string NameOf(string? cell) => (cell ?? "").Trim().TrimStart('\uFEFF').Trim('"');
+
+    private static bool Repeats(string?[] cells, string?[] names)
+    {
+        if (cells.Length != names.Length)
+        {
+            return false;
+        }
+
+        bool hasName = false;
+        for (int column = 0; column < cells.Length; column++)
+        {
+            string name = NameOf(names[column]);
+            hasName |= name.Length > 0;
+            if (!name.Equals(NameOf(cells[column]), StringComparison.OrdinalIgnoreCase))
+            {
+                return false;
+            }
+        }
+
+        return hasName;
+    }
+
+    // A single dash is a common marker for a missing value.
+    private static bool IsUnderline(string?[] cells) =>
+        Array.TrueForAll(cells, static cell => !cell.AsSpan().ContainsAnyExcept("-=+: "))
+        && Array.Exists(cells, static cell => cell.AsSpan().Count('-') > 1 || cell.AsSpan().Count('=') > 1);
+
+    // Numbers in a header, such as 0, 1 and 2, are also ordinary values.
+    private bool IsReordered(string?[] cells) =>
+        cells.Length == _names.Length
+        && Array.TrueForAll(cells, cell => _names.Contains(NameOf(cell), StringComparer.OrdinalIgnoreCase))
+        && Array.TrueForAll(_names, name => cells.Select(NameOf).Contains(name, StringComparer.OrdinalIgnoreCase))
+        && Array.TrueForAll(_names, static name => name.Length > 0 && !NumberText.LooksLikeNumber(name));
+}
