@@ -174,6 +174,7 @@ internal static class Repository
             "Scheduling",
             "Telemetry",
             "Disk",
+            "Contracts",
             "StateMachines",
             "Executing",
             "Digests",

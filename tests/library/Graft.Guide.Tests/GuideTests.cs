@@ -1,6 +1,4 @@
 using System.Text;
-using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Graft.Consensus;
 using Graft.Simulation.Nodes;
 using Graft.Testing;
@@ -80,15 +78,6 @@ public sealed class GuideTests
 
         Assert.Equal((-5, 0), (before, after));
     }
-
-    [Fact]
-    public void The_changed_command_reads_its_first_version() =>
-        Assert.Equal(
-            new Payment(5, "EUR"),
-            new LosslessJson<Payment>(
-                (JsonTypeInfo<Payment>)JsonSerializerOptions.Web.GetTypeInfo(typeof(Payment))
-            ).Read("""{"amount":5,"note":"rent"}"""u8)
-        );
 
     [Fact]
     public void The_core_host_commits_the_configuration_the_no_op_and_the_command() =>

@@ -69,8 +69,8 @@ public sealed partial class UnsetPropertyTests
     }
 
     [Fact]
-    public void A_type_that_skips_unknown_properties_reads_a_set_one() =>
-        Assert.Equal(new Lenient("k"), Read<Noted, Lenient>(new Noted("k", "n")));
+    public void A_type_that_declares_a_property_as_removed_reads_a_set_one() =>
+        Assert.Equal(new Trimmed("k"), Read<Noted, Trimmed>(new Noted("k", "n")));
 
     [Fact]
     public void Apart_from_whitespace_the_encoding_is_that_of_earlier_releases()
@@ -106,10 +106,14 @@ public sealed partial class UnsetPropertyTests
     {
         byte[] encoded = Codec<Tree>().Contract.Encoded;
 
-        Assert.Equal(encoded, CommandContract.TryRead(encoded)!.Encoded);
-        Assert.All(Enumerable.Range(0, encoded.Length), length =>
-            Assert.Null(CommandContract.TryRead(encoded[..length]))
+        Assert.Equal(encoded, new CommandContract(CommandContract.TryRead(encoded)!.Root.Shape).Encoded);
+
+        // The only valid prefix is the part that release 0.6.0 reads.
+        CommandContract? names = Assert.Single(
+            Enumerable.Range(0, encoded.Length).Select(length => CommandContract.TryRead(encoded[..length])),
+            static read => read is not null
         );
+        Assert.False(names!.IsComplete);
     }
 
     [Fact]
@@ -247,6 +251,9 @@ public sealed partial class UnsetPropertyTests
 
     [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
     internal sealed record Lenient(string Key);
+
+    [GraftRemoved("note")]
+    internal sealed record Trimmed(string Key);
 
     internal sealed class Either(string? key = null, int limit = 0, DateTime until = default)
     {

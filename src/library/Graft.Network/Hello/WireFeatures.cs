@@ -36,10 +36,13 @@ internal static class WireFeatures
     /// </summary>
     internal const int CampaignSecondsMax = 9;
 
+    /// <summary>The node can read entries and snapshots with the history of what typed commands have used.</summary>
+    internal const ulong CommandHistory = 256;
+
     /// <summary>The features of <see cref="OldestRelease"/>. A peer that lacks any of them is refused.</summary>
     internal const ulong Required =
         ReportsDurable | Fragments | BoundSessions | CommandContracts | Histories | LongCampaigns;
 
     /// <summary>All features that this build supports. It announces the required ones too, for 0.6.0.</summary>
-    internal const ulong All = Required;
+    internal const ulong All = Required | CommandHistory;
 }

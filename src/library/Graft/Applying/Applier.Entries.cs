@@ -239,5 +239,9 @@ internal sealed partial class Applier
         return outcome;
     }
 
-    private ValueTask FlushAsync(ApplyWork work) => _staged.ApplyAsync(_machine, work, State.Sessions);
+    private ValueTask FlushAsync(ApplyWork work)
+    {
+        _staged.RecordIn(_system);
+        return _staged.ApplyAsync(_machine, work, State.Sessions);
+    }
 }

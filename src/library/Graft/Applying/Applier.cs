@@ -58,7 +58,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     internal bool HasDigest => _machine is IDigest && !Volatile.Read(ref _hasNoDigest);
 
     /// <inheritdoc cref="IContractSource.Contract"/>
-    internal CommandContract? Contract => (_machine as IContractSource)?.Contract;
+    internal CommandContract? Contract => _system.Contract;
 
     /// <inheritdoc cref="ApplyProgress.ReplayedThrough"/>
     internal LogIndex ReplayedThrough

@@ -31,6 +31,14 @@ internal sealed class StagedCommands
     /// <summary>Whether the batch contains the command with this session and sequence number.</summary>
     internal bool Has(ulong session, ulong sequence) => _numbers.Contains((session, sequence));
 
+    /// <inheritdoc cref="SystemApplier.Record"/>
+    internal void RecordIn(SystemApplier system)
+    {
+        _isApplying = true;
+        system.Record(_batch);
+        _isApplying = false;
+    }
+
     /// <summary>Applies and clears the batch. Stores each result in its outcome and its session.</summary>
     internal async ValueTask ApplyAsync(IStateMachine machine, ApplyWork work, SessionTable sessions)
     {

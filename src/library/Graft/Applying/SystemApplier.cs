@@ -31,6 +31,9 @@ internal sealed class SystemApplier
 
     internal SystemState State { get; private set; }
 
+    /// <inheritdoc cref="IContractSource.Contract"/>
+    internal CommandContract? Contract => (_machine as IContractSource)?.Contract;
+
     /// <summary>The rows that store the system state, or null if the state is in memory.</summary>
     internal StateRows? Rows { get; private set; }
 
@@ -60,6 +63,9 @@ internal sealed class SystemApplier
                 )
                 .Select(static row => row.Key),
         ];
+
+        // A witness applies no commands, so its types don't matter.
+        State.History.Own = restore.IsWithoutMachine ? null : Contract;
         State.Restore(restore.Content);
         foreach (NodeId erased in records.Except(State.Addresses.Addresses.Keys))
         {
@@ -69,6 +75,7 @@ internal sealed class SystemApplier
         // A witness runs no state machine, so it needs no particular version.
         State.MachineVersion = restore.IsWithoutMachine ? 0 : State.MachineVersion;
         AcceptVersion();
+        State.History.Verify();
     }
 
     /// <summary>Replaces the state with an empty one for a rebuild.</summary>
@@ -182,6 +189,12 @@ internal sealed class SystemApplier
                 // The snapshot format with contracts implies bound sessions.
                 StartBinding();
                 State.Contracts = State.Contracts.With(record.Node, record.Contract);
+                VerifyHistory();
+                break;
+            case ContractCommand.LeaderForm:
+                StartBinding();
+                State.History.Follow(command.ToArray());
+                VerifyHistory();
                 break;
             case ContractCommand.Form:
                 return outcome with { Refusal = RejectReason.Malformed };
@@ -203,6 +216,26 @@ internal sealed class SystemApplier
         }
 
         return outcome;
+    }
+
+    /// <summary>Adds commands to the history, before the state machine applies them.</summary>
+    /// <exception cref="CommandFailedException">This node would give a command another meaning.</exception>
+    internal void Record(CommandBatch batch)
+    {
+        for (int i = 0; State.History.LeaderContract is not null && i < batch.Count; i++)
+        {
+            try
+            {
+                if (State.History.Add(batch[i].Span))
+                {
+                    VerifyHistory();
+                }
+            }
+            catch (UnknownCommandException conflict)
+            {
+                throw new CommandFailedException(i, conflict);
+            }
+        }
     }
 
     /// <summary>Records that an entry must be skipped whenever it is reached, also by a rebuild.</summary>
@@ -263,7 +296,13 @@ internal sealed class SystemApplier
     private SystemState CreateState() =>
         GroupNames.IsAssigned(_context.Group) && _machine is IExecutingStateMachine
             ? new SystemState { Sessions = { Budget = NamedAnswerBytesMax } }
-            : new SystemState();
+            : new SystemState { History = { Own = Contract } };
+
+    private void VerifyHistory()
+    {
+        State.History.AdoptDefaults(State.Contracts);
+        State.History.Verify();
+    }
 
     private EntryOutcome ChangeNames(EntryOutcome outcome, long wallTicks, ReadOnlySpan<byte> command)
     {

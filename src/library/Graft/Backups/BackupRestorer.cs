@@ -83,6 +83,12 @@ internal static class BackupRestorer
                 state.Addresses.Clear();
                 state.Sessions.Clear();
                 state.Contracts = ContractTable.Empty;
+                if (state.History.LeaderContract is not null)
+                {
+                    // The history stays with the state, but the new cluster may serialize commands differently.
+                    state.History.Follow([]);
+                }
+
                 if (group == GroupRegistry.First)
                 {
                     // A missing group starts empty. If it counted as deleted, its ID could never be used again.

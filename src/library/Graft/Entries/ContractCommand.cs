@@ -10,6 +10,12 @@ internal sealed record ContractCommand(NodeId Node, byte[] Contract)
     /// <summary>Releases before 0.6.0 halt at an entry of this form.</summary>
     internal const WriteForm Form = WriteCall.ContractForm;
 
+    /// <summary>
+    /// The form of the entry that contains only the leader's contract, for the later commands. Only a leader creates
+    /// it, so the wire protocol doesn't accept it. Releases before 0.7.0 halt at it.
+    /// </summary>
+    internal const WriteForm LeaderForm = (WriteForm)15;
+
     /// <returns>Null if the input is malformed.</returns>
     internal static ContractCommand? TryRead(ReadOnlySpan<byte> bytes) =>
         bytes.Length > sizeof(ulong)

@@ -126,7 +126,7 @@ internal readonly record struct EntryEnvelope(
     {
         (envelope, command) = (default, default);
         ReadOnlySpan<byte> bytes = payload.Span;
-        if (bytes.Length < HeaderSize || bytes[0] is < (byte)WriteForm.Command or > (byte)ContractCommand.Form)
+        if (bytes.Length < HeaderSize || bytes[0] is < (byte)WriteForm.Command or > (byte)ContractCommand.LeaderForm)
         {
             return false;
         }

@@ -61,6 +61,7 @@ public static class EntryText
             NameCommand.Form when NameCommand.TryRead(command.Span) is { } change => change.ToString(),
             ContractCommand.Form when ContractCommand.TryRead(command.Span) is { } record =>
                 $"record the command contract of {record.Node}",
+            ContractCommand.LeaderForm => "record the leader's command contract",
             _ => envelope.Form.ToString(),
         };
     }

@@ -14,7 +14,7 @@ internal sealed class UnknownCommandException(string message) : Exception(messag
                 + "If a newer version proposed the command, upgrade the application on this node. After a rollback, "
                 + $"roll forward, because a command has used what the newer version added. If {type.Name} was "
                 + "changed, it must still be able to read old commands: use [JsonPropertyName] to keep the old name of "
-                + "a member, give each new parameter a default value, and keep the discriminator of each derived type "
-                + "(see 'graft help library')."
+                + "a member, give each new property a constant default, keep the discriminator of each derived type, "
+                + "and declare a removed property with [GraftRemoved] (see 'graft help versioning')."
         ) { }
 }

@@ -171,7 +171,8 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
             _deferral,
             _intake,
             window,
-            Meters
+            Meters,
+            _view
         );
         Action<PendingWrite>? forward = services.Forward is { } send ? write => send(this, write) : null;
         _writes = new WriteProposer(path, executionMarker, _outage, forward);
@@ -447,6 +448,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _leadership.Consider(now);
         _log.Trim();
         Publish(now);
+        Contracts.RecordIfUrgent(HasReplayed);
         _planner.EndFull(FindMaintenanceDeadline(now), now);
     }
 

@@ -42,6 +42,11 @@ internal sealed record GroupServices
     /// <summary>Returns the name of a group's database, or null if the group has none.</summary>
     internal Func<GroupId, string?>? FindDatabase { get; init; }
 
+    /// <summary>
+    /// Returns the contract that a member has recorded in any group in which this node has the given contract.
+    /// </summary>
+    internal Func<NodeId, CommandContract, byte[]?>? FindContract { get; init; }
+
     internal required SnapshotStore Snapshots { get; init; }
 
     /// <summary>The queue for short, latency-sensitive disk work: reading old entries and opening snapshots.</summary>

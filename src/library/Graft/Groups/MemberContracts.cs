@@ -1,34 +1,49 @@
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft;
 
 /// <summary>
-/// Keeps commands out of the log that a member couldn't read (docs/internals/node.md, V4 and V5). Every member records
-/// its <see cref="CommandContract"/>, and the leader checks commands against those that differ from its own.
+/// Keeps commands out of the log that the members wouldn't read alike (docs/internals/node.md, V4 to V7). Every member
+/// records its <see cref="CommandContract"/>, and the leader checks commands if the contracts differ.
 /// </summary>
 internal sealed class MemberContracts(
     GroupServices services,
-    GroupId group,
+    GroupSettings settings,
     RaftCore core,
     ApplyPipeline apply,
     Applier applier,
-    WriteIntake intake
+    WriteIntake intake,
+    PublishedView published
 )
 {
+    private const string Remedy = "Send such commands only once all members run a release that reads them alike.";
+
     private static readonly TimeSpan RecordTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(30);
 
+    // Longer than the interval at which release 0.6.0 checks for groups that lack its contract.
+    private static readonly TimeSpan FirstRecordsTimeout = TimeSpan.FromSeconds(3);
+
     private readonly CommandContract? _own = applier.Contract;
     private readonly NodeId _self = core.Id;
 
     // The contracts that commands are checked against, and what they were derived from. Owned by the group's turn.
-    private (CommandContract Contract, NodeId[] Members)[] _readers = [];
+    private CommandReaders? _readers;
     private (ContractTable? Table, Membership? Members) _source;
 
     // The last record that this node appended as the leader. Owned by the group's turn.
     private EntryId _appended;
+
+    // The state of commands that wait for records. Owned by the group's turn.
+    private (Term Term, Instant Until) _leaderRecordPending;
+    private Instant _firstRecordsUntil = Instant.Never;
+    private Term _urgentRecordTerm;
+    private bool _isRecordAwaited;
+
+    private volatile bool _isRecording;
 
     // The last refusal of this node's record, if any.
     private volatile Refusal? _refusal;
@@ -44,12 +59,30 @@ internal sealed class MemberContracts(
             || (apply.Applied < _appended.Index && _appended.Term == core.Term)
         );
 
+    // A contract that doesn't fit into an entry still ends the use of the previous leader's.
+    private byte[] LeaderRecord => _own!.Encoded.Length <= settings.CommandBytesMax ? _own.Encoded : [];
+
+    private CommandReaders Readers
+    {
+        get
+        {
+            ContractTable table = applier.State.Contracts;
+            if (_readers is null || table != _source.Table || !ReferenceEquals(core.Membership, _source.Members))
+            {
+                (_readers, _source) = (ListReaders(table), (table, core.Membership));
+            }
+
+            return _readers;
+        }
+    }
+
     /// <summary>Whether readiness must wait for <see cref="RecordAsync"/>. Thread-safe.</summary>
     internal bool IsPending(GroupView view) => _refusal is null && IsOutdated(view);
 
     /// <summary>Whether <see cref="RecordAsync"/> is necessary and may succeed. Thread-safe.</summary>
     internal bool IsDue(GroupView view, LogIndex processed) =>
-        IsOutdated(view)
+        !_isRecording
+        && IsOutdated(view)
         && (_refusal is not { } refusal || services.Clock.Now >= refusal.At + refusal.Backoff)
         && view.Leader is not null
         && view.IsMembershipApplied
@@ -59,6 +92,7 @@ internal sealed class MemberContracts(
     /// <summary>Tries to record this node's contract. Thread-safe.</summary>
     internal async Task RecordAsync(CancellationToken cancellationToken)
     {
+        _isRecording = true;
         try
         {
             WriteResult written = await intake.WriteAsync(
@@ -74,7 +108,7 @@ internal sealed class MemberContracts(
             if (_refusal is null && rejected.Reason == RejectReason.TooLarge)
             {
                 services.Failure.ReportNotice(
-                    group,
+                    settings.Group,
                     $"The description of the command types has {_own!.Encoded.Length} bytes and can't be recorded, so "
                         + "the leader can't tell which commands this node can read. Raise CommandBytesMax."
                 );
@@ -88,7 +122,79 @@ internal sealed class MemberContracts(
         {
             // Safe to ignore: the record is still due.
         }
+        finally
+        {
+            _isRecording = false;
+        }
     }
+
+    /// <summary>
+    /// Starts <see cref="RecordAsync"/> once per term if the group is new or a command is waiting. Other records and
+    /// retries are left to the node's maintenance, which limits how many groups write at once.
+    /// </summary>
+    internal void RecordIfUrgent(bool hasReplayed)
+    {
+        if (
+            _own is not null
+            && _urgentRecordTerm != core.Term
+            && (_isRecordAwaited || applier.State.Contracts.Find(_self) is null)
+            && hasReplayed
+            && IsDue(published.Now, published.Processed)
+        )
+        {
+            (_urgentRecordTerm, _isRecordAwaited, _isRecording) = (core.Term, false, true);
+            services.Scheduler.Start(() => _ = RecordAsync(CancellationToken.None));
+        }
+    }
+
+    /// <summary>Returns a member's contract if this node has the given one. Thread-safe.</summary>
+    internal byte[]? FindRecorded(NodeId member, CommandContract own) =>
+        _own?.IsEncodedAs(own.Encoded) == true ? applier.State.Contracts.Find(member) : null;
+
+    /// <summary>
+    /// Returns whether this leader's commands must wait for records, and submits the leader's own if it is missing.
+    /// Call only if <see cref="HoldsWrites"/> is false.
+    /// </summary>
+    internal bool DelaysCommands(Instant now)
+    {
+        if (_own is null)
+        {
+            return false;
+        }
+
+        if (!LacksLeaderRecord())
+        {
+            return AwaitsFirstRecords(now);
+        }
+
+        if (_leaderRecordPending.Term != core.Term || now >= _leaderRecordPending.Until)
+        {
+            _leaderRecordPending = (core.Term, now + RecordTimeout);
+            var options = new WriteOptions
+            {
+                IsLocalOnly = true,
+                IsNeverHeld = true,
+                Timeout = RecordTimeout,
+            };
+            intake.Submit(ContractCommand.LeaderForm, LeaderRecord, options);
+        }
+
+        return true;
+    }
+
+    /// <summary>Whether a command must wait, because the leader doesn't know yet what this node means by it.</summary>
+    internal bool DelaysForwarding(PendingWrite write)
+    {
+        bool mustWait = IsOwnCommand(write) && IsPending(published.Now);
+        _isRecordAwaited |= mustWait;
+        return mustWait;
+    }
+
+    /// <summary>Rejects a command of this node if the node's types don't match the stored commands.</summary>
+    internal RejectedException? ValidateOwn(PendingWrite write) =>
+        apply.Halted is { InnerException: UnknownCommandException } halted && IsOwnCommand(write)
+            ? new RejectedException(RejectReason.ApplyHalted, halted.Message)
+            : null;
 
     internal void OnAppended(EntryId record) => _appended = record;
 
@@ -102,13 +208,14 @@ internal sealed class MemberContracts(
         }
         catch (RejectedException rejected) when (_own?.FindUnreadable(command.Span) is { } reason)
         {
-            throw Reject($"{rejected.Message} The application on {_self} {reason}.");
+            throw Reject($"{rejected.Message} The application on {_self} {reason}. {Remedy}");
         }
     }
 
     /// <summary>Returns the rejection, or null if the leader may append the write.</summary>
     internal RejectedException? Validate(PendingWrite write, Instant now) =>
         write.Form == ContractCommand.Form ? ValidateRecord(write)
+        : write.Form == ContractCommand.LeaderForm ? ValidateLeaderRecord()
         : write.Form == WriteForm.Command && _own is not null ? ValidateCommand(write.Command.Span, now)
         : null;
 
@@ -120,10 +227,7 @@ internal sealed class MemberContracts(
         && view.Membership.Contains(_self)
         && (
             applier.State.Contracts.Find(_self) is not { } recorded
-            || (
-                !recorded.AsSpan().SequenceEqual(_own.Encoded)
-                && !(Planted.ContractNeverShrinks && recorded.Length > _own.Encoded.Length)
-            )
+            || (!_own.IsEncodedAs(recorded) && !(Planted.ContractNeverShrinks && recorded.Length > _own.Encoded.Length))
         );
 
     // These rejections may persist for a long time, and must not keep the node from becoming ready.
@@ -134,6 +238,24 @@ internal sealed class MemberContracts(
                 or RejectReason.TooLarge
                 or RejectReason.DiskFull;
 
+    private bool IsOwnCommand(PendingWrite write) =>
+        _own is not null && write is { Form: WriteForm.Command, NeedsValidation: false, Hops: 0 };
+
+    // A member that has no record yet is taken to have the types that it has in another group with our types.
+    private CommandReaders ListReaders(ContractTable table)
+    {
+        var readers = new CommandReaders(_self, _own!);
+        foreach (Member member in core.Membership.Members)
+        {
+            if (member.Id != _self && !member.IsWitness)
+            {
+                readers.Add(member, table.Find(member.Id) ?? services.FindContract?.Invoke(member.Id, _own!));
+            }
+        }
+
+        return readers;
+    }
+
     private RejectedException? ValidateRecord(PendingWrite write) =>
         _own is not null
         && ContractCommand.TryRead(write.Command.Span) is { } record
@@ -141,59 +263,64 @@ internal sealed class MemberContracts(
             ? null
             : new RejectedException(
                 RejectReason.MembersRefused,
-                $"{group} records the command contracts only of its members."
+                $"{settings.Group} records the command contracts only of its members."
             );
 
-    private RejectedException? ValidateCommand(ReadOnlySpan<byte> command, Instant now)
-    {
-        ContractTable table = applier.State.Contracts;
-        if (table != _source.Table || !ReferenceEquals(core.Membership, _source.Members))
-        {
-            (_readers, _source) = (ListReaders(table), (table, core.Membership));
-        }
+    private RejectedException? ValidateLeaderRecord() =>
+        MayKeepHistory()
+            ? null
+            : new RejectedException(
+                RejectReason.MembersRefused,
+                $"A member of {settings.Group} runs a release of Graft that can't read the command history."
+            );
 
-        foreach ((CommandContract contract, NodeId[] members) in _readers)
+    // Witnesses count too, because they load snapshots.
+    private bool MayKeepHistory()
+    {
+        foreach (Member member in applier.State.History.LeaderContract is null ? core.Membership.Members : [])
         {
-            if (contract.FindUnreadable(command) is { } reason)
+            if (member.Id != _self && services.Peers.Supports(member.Id, WireFeatures.CommandHistory) != true)
             {
-                return Reject(members, reason, now);
+                return false;
             }
         }
 
-        return null;
+        return true;
     }
 
-    private (CommandContract Contract, NodeId[] Members)[] ListReaders(ContractTable table)
+    private bool LacksLeaderRecord()
     {
-        List<(CommandContract Contract, NodeId[] Members)> readers = [(_own!, [_self])];
-        foreach (Member member in core.Membership.Members)
-        {
-            if (member.Id == _self || member.IsWitness || table.Find(member.Id) is not { } recorded)
-            {
-                continue;
-            }
+        byte[]? recorded = applier.State.History.LeaderContract;
+        return recorded is null ? MayKeepHistory() : recorded != LeaderRecord && !recorded.SequenceEqual(LeaderRecord);
+    }
 
-            int same = readers.FindIndex(each => each.Contract.Encoded.AsSpan().SequenceEqual(recorded));
-            if (same >= 0)
+    // A member that runs is about to record its contract. The wait is limited, in case the member can't.
+    private bool AwaitsFirstRecords(Instant now)
+    {
+        if (applier.State.History.HasCommands || now >= _firstRecordsUntil)
+        {
+            return false;
+        }
+
+        foreach (NodeId member in Readers.Unknown)
+        {
+            if (!IsDown(member, now))
             {
-                readers[same] = (readers[same].Contract, [.. readers[same].Members, member.Id]);
-            }
-            else if (CommandContract.TryRead(recorded) is { } contract)
-            {
-                readers.Add((contract, [member.Id]));
+                _firstRecordsUntil = Instant.Earlier(_firstRecordsUntil, now + FirstRecordsTimeout);
+                return true;
             }
         }
 
-        // If all members have one contract, the node that serialized or admitted the command has read it for them all.
-        // Otherwise our own contract counts too, because a command may have arrived before this node was elected.
-        return readers.Count > 1 ? [.. readers] : [];
+        return false;
     }
+
+    private RejectedException? ValidateCommand(ReadOnlySpan<byte> command, Instant now) =>
+        Readers.FindConflict(command) is (NodeId[] members, string reason) ? Reject(members, reason, now) : null;
 
     private RejectedException Reject(NodeId[] members, string reason, Instant now)
     {
         string text =
-            $"The command was rejected, because the application on {string.Join(" and ", members)} {reason}, and "
-            + "would halt. Send such commands only once all members run a release that can read them.";
+            $"The command was rejected, because the application on {string.Join(" and ", members)} {reason}. {Remedy}";
         foreach (NodeId member in members)
         {
             if (member != _self && IsDown(member, now))

@@ -80,7 +80,7 @@ internal sealed class ProposalValidator(
                 + space.ExplainUsage()
         );
 
-    // On a full disk, still allow commands that free space, and the session entries that they need. The log's space
+    // On a full disk, still allow commands that free space, and the other entries that they need. The log's space
     // reserve covers them until the log itself rejects a write.
     private bool HasDiskSpaceFor(PendingWrite write) =>
         !log.LacksSpace
@@ -89,6 +89,7 @@ internal sealed class ProposalValidator(
             WriteForm.Command => applier.HasRoomFor(write.Command, log.IsDiskFull),
             WriteForm.OpenSession or WriteForm.CloseSession or WriteForm.KeepAlive => true,
             WriteForm.Fence or WriteForm.SkipEntry or WriteForm.DeleteGroup => true,
+            ContractCommand.LeaderForm => true,
             NameCommand.Form when NameCommand.TryRead(write.Command.Span) is { Group: null } => true,
             _ => !log.IsDiskFull,
         };

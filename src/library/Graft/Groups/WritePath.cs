@@ -20,7 +20,8 @@ internal sealed record WritePath(
     LeadershipDeferral Deferral,
     WriteIntake Intake,
     BatchWindow Window,
-    GroupMeters Meters
+    GroupMeters Meters,
+    PublishedView View
 )
 {
     internal AppendedWrites Appended { get; } =
@@ -39,7 +40,7 @@ internal sealed record WritePath(
     {
         var space = new GroupSpace(this);
         var admission = new SpaceAdmission(Services, Core, space, Appended, Applier);
-        var contracts = new MemberContracts(Services, Settings.Group, Core, Apply, Applier, Intake);
+        var contracts = new MemberContracts(Services, Settings, Core, Apply, Applier, Intake, View);
         return new(Settings.Group, Core, Log, Applier, Poison, Members, space, admission, contracts);
     }
 }

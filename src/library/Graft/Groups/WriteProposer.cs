@@ -163,6 +163,14 @@ internal sealed class WriteProposer
             return;
         }
 
+        if (_taken < _arrived.Count && _arrived.Exists(IsCommand) && _validator.Contracts.DelaysCommands(now))
+        {
+            // The other writes proceed, because they include the records that the commands are waiting for.
+            _held.AddRange(_arrived.Where(IsCommand));
+            _arrived.RemoveAll(IsCommand);
+            _expiresAt = Instant.Earlier(_expiresAt, now + SpaceReclaimer.Interval);
+        }
+
         if (_taken < _arrived.Count && !isOpen)
         {
             return;
@@ -314,7 +322,7 @@ internal sealed class WriteProposer
             {
                 _poison.Decide(entry);
             }
-            else if (write.Form == ContractCommand.Form)
+            else if (write.Form is ContractCommand.Form or ContractCommand.LeaderForm)
             {
                 _validator.Contracts.OnAppended(entry);
             }
@@ -402,6 +410,8 @@ internal sealed class WriteProposer
 
     private static bool IsSkip(PendingWrite write) => write.Form == WriteForm.SkipEntry;
 
+    private static bool IsCommand(PendingWrite write) => write.Form == WriteForm.Command;
+
     private void HoldOrForward(PendingWrite write)
     {
         if (write.IsEnded)
@@ -447,7 +457,16 @@ internal sealed class WriteProposer
                 )
             );
         }
-        else if (_core.Leader is { } other && other != _core.Id && _forward is not null)
+        else if (_core.Role != Role.Leader && _validator.Contracts.ValidateOwn(write) is { } incompatible)
+        {
+            _intake.Refuse(write, incompatible);
+        }
+        else if (
+            _core.Leader is { } other
+            && other != _core.Id
+            && _forward is not null
+            && !_validator.Contracts.DelaysForwarding(write)
+        )
         {
             _forward(write);
         }

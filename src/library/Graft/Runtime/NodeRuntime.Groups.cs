@@ -22,6 +22,13 @@ internal sealed partial class NodeRuntime
     // Schedules every group's actor, so that each releases as much memory as possible at the end of its next run.
     private void ScheduleAllGroups() => Array.ForEach(AllGroups(), static group => group.ScheduleFull());
 
+    // A group that is halted or still replaying its log may know only an outdated contract.
+    private byte[]? FindContract(NodeId member, CommandContract own) =>
+        AllGroups()
+            .Where(static group => group.HasReplayed && group.View.Halted is null)
+            .Select(group => group.Contracts.FindRecorded(member, own))
+            .FirstOrDefault(static recorded => recorded is not null);
+
     /// <summary>
     /// Returns the groups that were created before this node joined the cluster, and whose leader has not contacted
     /// this node yet.

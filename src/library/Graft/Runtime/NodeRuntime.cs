@@ -315,6 +315,7 @@ internal sealed partial class NodeRuntime : INodeFailure
             Failure = this,
             Names = Names,
             FindDatabase = FindDatabase,
+            FindContract = FindContract,
             Deadlines = deadlines,
             Resumer =
                 Scheduler.IsSimulated || Clock.Time is not SuspendAwareTime

@@ -19,6 +19,9 @@ internal sealed class ContractTable
 
     internal bool IsEmpty => _rows.IsEmpty;
 
+    /// <summary>The contracts, ordered by member.</summary>
+    internal IEnumerable<byte[]> Contracts => _rows.Values;
+
     /// <exception cref="InvalidDataException">A length is invalid.</exception>
     internal static ContractTable Read(Stream content)
     {
@@ -26,20 +29,28 @@ internal sealed class ContractTable
         ContractTable table = Empty;
         for (int left = reader.ReadInt32(); left > 0; left--)
         {
-            (var node, int length) = (new NodeId(reader.ReadUInt64()), reader.ReadInt32());
-            if (length < 0 || length > content.Length)
-            {
-                throw new InvalidDataException(
-                    $"The snapshot is invalid: it declares a command contract of {length} bytes."
-                );
-            }
-
-            byte[] contract = new byte[length];
-            content.ReadExactly(contract);
-            table = table.With(node, contract);
+            table = table.With(new NodeId(reader.ReadUInt64()), ReadContract(content));
         }
 
         return table;
+    }
+
+    /// <summary>Reads a length and a contract.</summary>
+    /// <exception cref="InvalidDataException">The length is invalid.</exception>
+    internal static byte[] ReadContract(Stream content)
+    {
+        using var reader = new BinaryReader(content, Encoding.UTF8, leaveOpen: true);
+        int length = reader.ReadInt32();
+        if (length < 0 || length > content.Length)
+        {
+            throw new InvalidDataException(
+                $"The snapshot is invalid: it declares a command contract of {length} bytes."
+            );
+        }
+
+        byte[] contract = new byte[length];
+        content.ReadExactly(contract);
+        return contract;
     }
 
     internal byte[]? Find(NodeId node) => _rows.GetValueOrDefault(node);

@@ -11,7 +11,7 @@ namespace Graft;
 /// In a snapshot, the system state precedes the state machine's bytes:
 /// <code>
 /// offset  size  field                                   (integers are little-endian)
-///      0     4  version: the lowest of 2 to 8 that can hold the state, so that older versions can read it
+///      0     4  version: the lowest of 2 to 9 that can hold the state, so that older versions can read it
 ///      4     8  the time of the last command, 100 ns since 1970-01-01
 ///     12     4  length of the address book, a
 ///     16     8  length of the session table, s
@@ -23,13 +23,15 @@ namespace Graft;
 ///      …        the execution chain: two execution IDs, then the void entries; from version 4
 ///      …     4  the active state machine version; from version 5
 ///      …        the members' command contracts; from version 8
+///      …        the command history; from version 9
 /// </code>
 /// Version 6 has the layout of version 5, and means that <see cref="BindsSessions"/> is set. So does version 7, whose
 /// registry ends with a <see cref="GroupNameTable"/>.
 /// </remarks>
 internal sealed class SystemState
 {
-    private const uint Version = 8;
+    private const uint Version = 9;
+    private const uint VersionWithoutHistory = 8;
     private const uint VersionWithoutContracts = 7;
     private const uint VersionWithoutNames = 6;
     private const uint VersionWithoutBinding = 5;
@@ -57,6 +59,8 @@ internal sealed class SystemState
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
     } = ContractTable.Empty;
+
+    internal CommandHistory History { get; } = new();
 
     /// <summary>The active state machine version (<see cref="IVersionedStateMachine"/>).</summary>
     internal int MachineVersion { get; set; }
@@ -147,7 +151,8 @@ internal sealed class SystemState
         int groups = Groups.Size;
         int machineVersion = Planted.VersionNotInSnapshot ? 0 : MachineVersion;
         uint version =
-            !Contracts.IsEmpty ? Version
+            History.LeaderContract is not null ? Version
+            : !Contracts.IsEmpty ? VersionWithoutHistory
             : Groups.Names.Revision > 0 ? VersionWithoutContracts
             : BindsSessions ? VersionWithoutNames
             : machineVersion > 0 ? VersionWithoutBinding
@@ -182,7 +187,9 @@ internal sealed class SystemState
             BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(^machine), machineVersion);
         }
 
-        return version > VersionWithoutContracts ? [.. bytes, .. Contracts.Encode()] : bytes;
+        return version > VersionWithoutHistory ? [.. bytes, .. Contracts.Encode(), .. History.Encode()]
+            : version > VersionWithoutContracts ? [.. bytes, .. Contracts.Encode()]
+            : bytes;
     }
 
     /// <summary>
@@ -270,6 +277,12 @@ internal sealed class SystemState
         }
 
         Contracts = version > VersionWithoutContracts ? ContractTable.Read(content) : ContractTable.Empty;
+        History.Clear();
+        if (version > VersionWithoutHistory)
+        {
+            History.Read(content);
+        }
+
         _ =
             (Planted.SessionsNotInSnapshot && Sessions.TryRead(default))
             || (Planted.AddressesNotInSnapshot && Addresses.TryRead(default))

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 
@@ -13,10 +14,14 @@ namespace Graft;
 /// command with the marker was read in full by the proposing application. A node that cannot read such a command in
 /// full therefore runs a different version, and must wait for an update rather than execute part of the command. The
 /// marker is whitespace, which every JSON parser ignores. A node may ignore only the unknown properties that have the
-/// <see cref="CommandContract.UnsetMark"/>.
+/// <see cref="CommandContract.UnsetMark"/>, or that its types declare as removed.
 /// </remarks>
 internal sealed class CommandCodec<TCommand>
 {
+    // Each group has its own codec, and describing the types calls the application's constructors.
+    private static readonly ConditionalWeakTable<JsonTypeInfo<TCommand>, Description> Descriptions = [];
+
+    private readonly ShapeBuilder _shapes;
     private readonly JsonTypeInfo<TCommand> _declared;
     private readonly JsonTypeInfo<TCommand> _whole;
     private readonly LosslessJson<TCommand> _json;
@@ -36,11 +41,9 @@ internal sealed class CommandCodec<TCommand>
     internal CommandCodec(JsonTypeInfo<TCommand> commands)
     {
         _declared = commands;
-        _whole = StrictJson.Of(commands, refusesUnknown: true, RequiredMembers.WithoutDefault);
-        _json = new LosslessJson<TCommand>(commands, _whole);
-        var shapes = new ShapeBuilder(_whole);
-        (Contract, _unset) = (new CommandContract(shapes.Root), new UnsetMarker(shapes));
-        _unexamined = [.. shapes.Objects.Values];
+        (_whole, _shapes, Contract) = Descriptions.GetValue(commands, Describe);
+        (_json, _unset) = (new LosslessJson<TCommand>(commands, _whole), new UnsetMarker(_shapes));
+        _unexamined = [.. _shapes.Objects.Values];
     }
 
     internal CommandContract Contract { get; }
@@ -52,7 +55,7 @@ internal sealed class CommandCodec<TCommand>
     internal Action<string>? Partial { private get; init; }
 
     /// <summary>The suffix of a validated command.</summary>
-    internal static ReadOnlySpan<byte> Mark => "\t\n"u8;
+    internal static ReadOnlySpan<byte> Mark => CommandContract.ValidatedMark;
 
     // A discriminator is the first property. A type without derived types ignores the discriminator as an unknown
     // member.
@@ -79,7 +82,10 @@ internal sealed class CommandCodec<TCommand>
 
         try
         {
-            return AppendMark(_json.Write(command, "was not proposed, because it would not survive a JSON round trip"));
+            byte[] json = _json.Write(command, "was not proposed, because it would not survive a JSON round trip");
+            return _shapes.HasRemovals && Contract.FindUnreadable(json) is { } reason
+                ? throw new JsonException($"The command was not proposed, because the application {reason}.")
+                : AppendMark(json);
         }
         catch (JsonException exception)
         {
@@ -96,7 +102,7 @@ internal sealed class CommandCodec<TCommand>
     {
         command = command.Span.EndsWith(Mark) ? command : BlankUnsetMarks(command);
         string? reason = TryReadWhole(command.Span, out TCommand? read, out string? error)
-            ? _json.FindLoss(read, read)
+            ? _json.FindLoss(read, read) ?? FindDiscarded(command.Span)
             : error ?? "The command type is unknown.";
         return reason is null
             ? AppendMark(command.Span)
@@ -143,6 +149,20 @@ internal sealed class CommandCodec<TCommand>
         return isRead;
     }
 
+    private static Description Describe(JsonTypeInfo<TCommand> commands)
+    {
+        JsonTypeInfo<TCommand> whole = StrictJson.Of(commands, refusesUnknown: true, RequiredMembers.WithoutDefault);
+        var shapes = new ShapeBuilder(whole);
+        return new Description(whole, shapes, new CommandContract(shapes.Root));
+    }
+
+    // Only new commands are checked. A command from before the history began is read as leniently as it was then, and
+    // the history covers the later ones.
+    private string? FindDiscarded(ReadOnlySpan<byte> command) =>
+        _shapes.IsLenient && Contract.FindUnreadable(command) is { } reason
+            ? $"The application {reason}. If that member was removed, declare it with [GraftRemoved]."
+            : null;
+
     // In JSON that no node serialized, the mark is ordinary whitespace. We substitute another control character, so
     // that a string that contains the mark stays invalid.
     private static ReadOnlyMemory<byte> BlankUnsetMarks(ReadOnlyMemory<byte> command)
@@ -166,11 +186,23 @@ internal sealed class CommandCodec<TCommand>
 
     private bool TryReadWhole(ReadOnlySpan<byte> bytes, [NotNullWhen(true)] out TCommand? command, out string? reason)
     {
-        bool isStripped = _stripsFirst && HasUnset(bytes);
-        bool isRead = TryRead(isStripped ? Contract.Strip(bytes) : bytes, _whole, out command, out reason);
+        string? unreadable = null;
+        bool isStripped = _shapes.HasRemovals || (_stripsFirst && HasUnset(bytes));
+        bool isRead = TryRead(
+            isStripped ? Contract.Strip(bytes, out unreadable) : bytes,
+            _whole,
+            out command,
+            out reason
+        );
         if (!isRead && !isStripped && HasUnset(bytes))
         {
-            _stripsFirst = isRead = TryRead(Contract.Strip(bytes), _whole, out command, out reason);
+            _stripsFirst = isRead = TryRead(Contract.Strip(bytes, out _), _whole, out command, out reason);
+        }
+
+        // The serializer would read the number of a removed enum member.
+        if (isRead && _shapes.HasRemovals && unreadable is not null)
+        {
+            (isRead, reason) = (false, $"The application {unreadable}.");
         }
 
         return isRead && command is not null && !IsOfUnknownType(bytes);
@@ -210,4 +242,6 @@ internal sealed class CommandCodec<TCommand>
             return false;
         }
     }
+
+    private sealed record Description(JsonTypeInfo<TCommand> Whole, ShapeBuilder Shapes, CommandContract Contract);
 }

@@ -20,8 +20,10 @@ internal static class DeclaredDefaults
     /// <summary>Returns the default of each of the shape's properties, or null for one that has none.</summary>
     /// <param name="shape">The type's shape.</param>
     /// <param name="type">The type.</param>
-    /// <param name="sample">An instance, which supplies valid values for the constructor's other parameters.</param>
-    internal static byte[]?[] Of(JsonShape shape, JsonTypeInfo type, object sample)
+    /// <param name="sample">
+    /// An instance, which supplies valid values for the constructor's other parameters, or null to use made-up values.
+    /// </param>
+    internal static byte[]?[] Of(JsonShape shape, JsonTypeInfo type, object? sample)
     {
         JsonPropertyInfo?[] properties =
         [
@@ -30,7 +32,14 @@ internal static class DeclaredDefaults
             ),
         ];
         byte[]?[] defaults = [.. properties.Select(static property => Try(() => FindParameterDefault(property)))];
-        object?[] given = ListArguments(type, (property, _) => Try(() => property.Get?.Invoke(sample)));
+        if (Array.TrueForAll(properties, static property => property is null))
+        {
+            return defaults;
+        }
+
+        object?[] given = ListArguments(type, (property, _) =>
+            Try(() => sample is null ? MakeUp(property.PropertyType, type.Options) : property.Get?.Invoke(sample))
+        );
         object?[] arguments = ListArguments(type, (_, parameter) =>
             parameter.HasDefaultValue ? parameter.DefaultValue : given[parameter.Position]
         );
@@ -55,6 +64,23 @@ internal static class DeclaredDefaults
         return defaults;
     }
 
+    /// <summary>Returns the names of the optional properties that get a new default each time, such as an ID.</summary>
+    internal static string[] ListVarying(JsonTypeInfo type)
+    {
+        JsonPropertyInfo[] properties = [.. type.Properties.Where(property => IsOptional(property, type))];
+        if (properties.Length == 0 || type.Type.IsAbstract)
+        {
+            return [];
+        }
+
+        object?[] arguments = ListArguments(type, (_, parameter) => parameter.HasDefaultValue ? parameter.DefaultValue
+            : parameter.IsNullable ? null
+            : Try(() => MakeUp(parameter.ParameterType, type.Options)));
+        return Observe(type, properties, arguments) is { } first && Observe(type, properties, arguments) is { } second
+            ? [.. properties.Where((_, i) => !AreEqual(first[i], second[i])).Select(static property => property.Name)]
+            : [];
+    }
+
     /// <summary>Returns the properties that lose their initializer's value if the JSON lacks them.</summary>
     /// <remarks>
     /// Metadata that was generated for a framework before .NET 11, such as that of a shared library, assigns
@@ -77,6 +103,20 @@ internal static class DeclaredDefaults
                 .Select(property => $"{type.Type.Name}.{property.Name}")
             : [];
     }
+
+    // Returns an argument that a constructor is likely to accept. The depth is limited, because types may be recursive.
+    private static object? MakeUp(Type type, JsonSerializerOptions options, int depth = 0) =>
+        ProbeValues.Of(type)[0]
+        ?? options.GetTypeInfo(type) switch
+        {
+            { Kind: JsonTypeInfoKind.Enumerable } list => JsonSerializer.Deserialize("[]"u8, list),
+            { Kind: JsonTypeInfoKind.Dictionary } map => JsonSerializer.Deserialize("{}"u8, map),
+            { Kind: JsonTypeInfoKind.Object, Type.IsAbstract: false } nested when depth < 3 => Create(
+                nested,
+                ListArguments(nested, (_, each) => MakeUp(each.ParameterType, options, depth + 1))
+            ),
+            _ => null,
+        };
 
     private static byte[]? FindParameterDefault(JsonPropertyInfo? property)
     {
@@ -143,16 +183,11 @@ internal static class DeclaredDefaults
         return [.. properties.Select(property => property is null ? null : Try(() => Find(property, blank, whole)))];
     }
 
-    private static byte[]? Find(JsonPropertyInfo property, object blank, JsonElement? whole)
-    {
-        if (whole is { } json)
-        {
-            return json.TryGetProperty(property.Name, out JsonElement value) ? ToBytes(value) : null;
-        }
-
-        // The default of another property may be impossible to serialize, as is that of a JsonElement.
-        return Serialize(property.Get!(blank), property);
-    }
+    // The serializer may omit the property, or fail on the default of another one, such as that of a JsonElement.
+    private static byte[] Find(JsonPropertyInfo property, object blank, JsonElement? whole) =>
+        whole is { } json && json.TryGetProperty(property.Name, out JsonElement value)
+            ? ToBytes(value)
+            : Serialize(property.Get!(blank), property);
 
     private static object?[] ListArguments(JsonTypeInfo type, Func<JsonPropertyInfo, JsonParameterInfo, object?> choose)
     {

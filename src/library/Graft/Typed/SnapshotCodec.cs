@@ -46,7 +46,7 @@ internal sealed class SnapshotCodec<T>
         try
         {
             bool hasUnset = json.IndexOf(CommandContract.UnsetMark) >= 0;
-            return JsonSerializer.Deserialize(hasUnset ? _contract.Strip(json) : json, _reading)!;
+            return JsonSerializer.Deserialize(hasUnset ? _contract.Strip(json, out _) : json, _reading)!;
         }
         catch (Exception exception) when (exception is JsonException or NotSupportedException)
         {

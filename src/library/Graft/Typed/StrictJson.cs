@@ -41,7 +41,14 @@ internal static class StrictJson
             options.DefaultIgnoreCondition == JsonIgnoreCondition.Never ? needed : RequiredMembers.Declared;
         var strict = new JsonSerializerOptions(options)
         {
-            TypeInfoResolver = resolver.WithAddedModifier(type => Tighten(type, written)),
+            TypeInfoResolver = resolver.WithAddedModifier(type =>
+            {
+                Tighten(type, written);
+                if (needed == RequiredMembers.WithoutDefault && type.Kind == JsonTypeInfoKind.Object)
+                {
+                    RequireVarying(type, options.GetTypeInfo(type.Type));
+                }
+            }),
         };
         strict.UnmappedMemberHandling = refusesUnknown
             ? JsonUnmappedMemberHandling.Disallow
@@ -84,6 +91,19 @@ internal static class StrictJson
         }
     }
 
+    // Each reader would invent its own value for such a property.
+    private static void RequireVarying(JsonTypeInfo type, JsonTypeInfo declared)
+    {
+        string[] varying = DeclaredDefaults.ListVarying(declared);
+        foreach (JsonPropertyInfo property in type.Properties)
+        {
+            if (property.Set is not null && varying.Contains(property.Name))
+            {
+                property.IsRequired = true;
+            }
+        }
+    }
+
     /// <summary>Returns the metadata of a property's value, with the property's own converter if it has one.</summary>
     internal static JsonTypeInfo OfValue(JsonPropertyInfo property)
     {
@@ -121,7 +141,9 @@ internal enum RequiredMembers
     /// <summary>No additional members.</summary>
     Declared,
 
-    /// <summary>Constructor parameters that have no default value and are not nullable.</summary>
+    /// <summary>
+    /// Constructor parameters that have no default value and are not nullable, and properties whose default varies.
+    /// </summary>
     WithoutDefault,
 
     /// <summary>All members that are always written.</summary>

@@ -60,12 +60,18 @@ internal sealed class UnsetMarker(ShapeBuilder shapes)
     private static bool HasOptional(JsonTypeInfo type) =>
         type.Properties.Any(property => DeclaredDefaults.IsOptional(property, type));
 
+    private static JsonShape? FindActual(in Utf8JsonReader reader, JsonShape declared) =>
+        declared.SelectVariant(reader, out _) is { } variant ? variant.Shape : declared;
+
     private void VisitValue(ref Utf8JsonReader reader, JsonShape? shape, ReadOnlySpan<byte> json, ref List<int>? unset)
     {
         switch (shape?.Kind, reader.TokenType)
         {
-            case (ShapeKind.Object, JsonTokenType.StartObject) when shape!.SelectVariant(reader, out _) is { } actual:
-                VisitObject(ref reader, actual, FindDefaults(reader, shape, actual), json, ref unset);
+            case (ShapeKind.Object, JsonTokenType.StartObject) when FindActual(reader, shape!) is { } actual:
+                VisitObject(ref reader, actual, FindDefaults(reader, shape!, actual), json, ref unset);
+                break;
+            case (ShapeKind.Union, _):
+                VisitValue(ref reader, shape!.FindVariant(JsonShape.CaseOf(reader.TokenType))?.Shape, json, ref unset);
                 break;
             case (ShapeKind.Array or ShapeKind.Dictionary, JsonTokenType.StartArray or JsonTokenType.StartObject):
                 JsonShape? element = shape!.FindElement(reader.TokenType);

@@ -35,7 +35,3 @@ class Bank : IStateMachine<BankCommand, Receipt>
 
     public void Load(Stream snapshot) => _balances = JsonSnapshot.Load<Dictionary<string, long>>(snapshot);
 }
-
-// The first version was: record Payment(long Amount, string Note).
-[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)] // Note was removed.
-record Payment([property: JsonPropertyName("amount")] long Cents, string Currency = "EUR");
