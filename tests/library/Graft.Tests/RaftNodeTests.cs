@@ -39,6 +39,9 @@ public sealed class RaftNodeTests
             string name = world.Nodes.Single(static node => node.Value.Group().IsLeader).Key;
             string[] others = [.. world.Nodes.Keys.Where(other => other != name)];
             RaftNode<Counter, Add, long> leader = Of(world.Nodes[name]);
+
+            // A group's first command isn't appended until the leader's contract is committed.
+            await AddAsync(leader, 0);
             Array.ForEach(others, other => world.Network.Cut(name, other));
 
             UnknownOutcomeException unknown = await Assert.ThrowsAsync<UnknownOutcomeException>(() =>
@@ -137,6 +140,7 @@ public sealed class RaftNodeTests
             world.Around = static (_, _) => new TypedStateMachine<Add, long>(new Counter(), Json<Add>(), Json<long>());
             await world.StartThreeAsync();
             RaftNode<Counter, Add, long> node = Of(world.Nodes["a"]);
+            await AddAsync(node, 0);
             NodeClock clock = node.Node.Runtime.Clock;
             var options = new WriteOptions { Timeout = TimeSpan.FromMilliseconds(20) };
             world.Network.Cut("a", "b");

@@ -239,9 +239,8 @@ internal sealed partial class Applier
         return outcome;
     }
 
-    private ValueTask FlushAsync(ApplyWork work)
-    {
-        _staged.RecordIn(_system);
-        return _staged.ApplyAsync(_machine, work, State.Sessions);
-    }
+    private ValueTask FlushAsync(ApplyWork work) =>
+        _staged.RecordIn(_system) is { } conflict
+            ? _staged.FailAsync(_machine, conflict)
+            : _staged.ApplyAsync(_machine, work, State.Sessions);
 }

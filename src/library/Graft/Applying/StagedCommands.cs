@@ -32,11 +32,24 @@ internal sealed class StagedCommands
     internal bool Has(ulong session, ulong sequence) => _numbers.Contains((session, sequence));
 
     /// <inheritdoc cref="SystemApplier.Record"/>
-    internal void RecordIn(SystemApplier system)
+    internal CommandFailedException? RecordIn(SystemApplier system) => system.Record(_batch);
+
+    /// <summary>Applies the commands before one that must not be applied, and then throws the reason.</summary>
+    internal async ValueTask FailAsync(IStateMachine machine, CommandFailedException failure)
     {
+        var earlier = new CommandBatch();
+        for (int i = 0; i < failure.Position; i++)
+        {
+            earlier.Add(_batch[i], _batch.At(i));
+        }
+
         _isApplying = true;
-        system.Record(_batch);
-        _isApplying = false;
+        if (earlier.Count > 0)
+        {
+            await machine.ApplyAsync(earlier);
+        }
+
+        throw failure;
     }
 
     /// <summary>Applies and clears the batch. Stores each result in its outcome and its session.</summary>

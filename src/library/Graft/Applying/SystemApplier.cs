@@ -219,8 +219,8 @@ internal sealed class SystemApplier
     }
 
     /// <summary>Adds commands to the history, before the state machine applies them.</summary>
-    /// <exception cref="CommandFailedException">This node would give a command another meaning.</exception>
-    internal void Record(CommandBatch batch)
+    /// <returns>The failure at the first command that this node would give another meaning, or null.</returns>
+    internal CommandFailedException? Record(CommandBatch batch)
     {
         for (int i = 0; State.History.LeaderContract is not null && i < batch.Count; i++)
         {
@@ -233,9 +233,11 @@ internal sealed class SystemApplier
             }
             catch (UnknownCommandException conflict)
             {
-                throw new CommandFailedException(i, conflict);
+                return new CommandFailedException(i, conflict);
             }
         }
+
+        return null;
     }
 
     /// <summary>Records that an entry must be skipped whenever it is reached, also by a rebuild.</summary>

@@ -85,8 +85,8 @@ internal sealed class CommandHistory
         {
             throw new UnknownCommandException(
                 "The application on this node would change the meaning of stored commands. "
-                    + $"{string.Join(' ', conflicts)} Then restart the node. After a rollback, roll forward instead. "
-                    + "See 'graft help versioning'."
+                    + $"{string.Join(' ', conflicts)} If a newer release sent the commands, don't change the types: "
+                    + "upgrade the application on this node, or roll forward. See 'graft help versioning'."
             );
         }
     }
