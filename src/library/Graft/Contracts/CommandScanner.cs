@@ -190,7 +190,7 @@ internal ref struct CommandScanner
             }
         }
 
-        // An enum can hold any number, but this one may stand for a removed member.
+        // An enum can hold any number, but this one may have belonged to a removed member.
         if (shape.Removed.Count > 0 && (isFlags ? undefinedBits != 0 : !isDefined))
         {
             _unreadable ??= $"has no member of {shape.Name} with the number {n}";
