@@ -32,7 +32,7 @@ internal sealed record BlobSecret(BlobSecretKind Kind, string Value, string Sour
         {
             if (environment(name)?.Trim() is { Length: > 0 } value)
             {
-                return new(kind, value, name);
+                return new(kind, Unquote(value), name);
             }
         }
 
@@ -78,6 +78,8 @@ internal sealed record BlobSecret(BlobSecretKind Kind, string Value, string Sour
             throw Missing($"{path} must contain one line with a connection string, an account key or a SAS token.");
         }
 
+        text = Unquote(text);
+
         // Base64 has '=' only at its end.
         BlobSecretKind kind =
             text.Contains(';', StringComparison.Ordinal) ? BlobSecretKind.ConnectionString
@@ -85,6 +87,9 @@ internal sealed record BlobSecret(BlobSecretKind Kind, string Value, string Sour
             : BlobSecretKind.AccountKey;
         return new(kind, text, $"the file {path}");
     }
+
+    // The Azure CLI prints a secret as a JSON string, unless it is run with -o tsv.
+    private static string Unquote(string text) => text is ['"', .. var inner, '"'] ? inner : text;
 
     private static ArchiveException Missing(string detail, Exception? inner = null) =>
         new(ArchiveError.Refused, $"No credentials were found for the archive. {detail}", inner);

@@ -103,7 +103,8 @@ internal sealed class ContainerClients
                     CreateOptions()
                 ),
                 _ when secret.Value.Contains("sig=", StringComparison.Ordinal)
-                        && !secret.Value.Contains("://", StringComparison.Ordinal) => WithSas(_container, secret.Value),
+                        && !secret.Value.Contains("://", StringComparison.Ordinal)
+                        && !secret.Value.AsSpan().ContainsAny('"', '\'') => WithSas(_container, secret.Value),
                 _ => throw secret.Malformed(),
             };
         }

@@ -24,6 +24,8 @@ public sealed class BlobCredentialTests : IDisposable
     [InlineData("AZURE_STORAGE_CONNECTION_STRING", $"{Endpoint};SharedAccessSignature=sv=2024-11-04&sig=s", "sig=s")]
     [InlineData("AZURE_STORAGE_KEY", "a2V5cw==", "SharedKey acme:")]
     [InlineData("AZURE_STORAGE_SAS_TOKEN", "?sv=2024-11-04&sig=s%2B%3D", "sig=s%2B%3D")]
+    [InlineData("AZURE_STORAGE_SAS_TOKEN", "\"sig=s%2B%3D&sv=2024-11-04\"", "&sig=s%2B%3D&sv=2024-11-04")]
+    [InlineData("AZURE_STORAGE_KEY", "\"a2V5cw==\"", "SharedKey acme:")]
     public async Task A_secret_is_read_from_a_variable_or_a_file(string variable, string secret, string expected)
     {
         _environment[variable] = secret;
@@ -96,6 +98,7 @@ public sealed class BlobCredentialTests : IDisposable
     [InlineData("hunter2!", "Expected an account key")]
     [InlineData("hunter2=1;hunter2=2", "Expected a connection string")]
     [InlineData("https://acme.blob.example/backups?sv=1&sig=hunter2", "Expected a SAS token")]
+    [InlineData("\"sv=1&sig=hunter2", "Expected a SAS token")]
     [InlineData("AccountName=other;AccountKey=hunter22;EndpointSuffix=example", "doesn't refer to acme")]
     [InlineData("BlobEndpoint=https://other.blob.example;SharedAccessSignature=sig=hunter2", "doesn't refer to acme")]
     public async Task An_unusable_secret_is_neither_sent_nor_repeated(string? secret, string expected)
