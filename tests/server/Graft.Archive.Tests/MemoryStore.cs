@@ -23,6 +23,9 @@ internal sealed class MemoryStore : IArchiveStore
     /// <summary>The number of objects that all listings have returned.</summary>
     internal long Listed { get; private set; }
 
+    /// <summary>Invoked for each listing with its prefix and the name after which it starts.</summary>
+    internal Action<string, string> OnList { get; set; } = static (_, _) => { };
+
     internal int PageObjects { get; init; } = 1000;
 
     /// <summary>Whether every listing begins with the first object, as on a faulty service.</summary>
@@ -55,6 +58,7 @@ internal sealed class MemoryStore : IArchiveStore
                     .Select(each => new StoredObject(each.Key, each.Value.Length) { Version = VersionOf(each.Value) }),
             ];
             Listed += found.Length;
+            OnList(prefix, after);
             return new ObjectPage([.. found.Take(PageObjects)], found.Length <= PageObjects);
         });
 

@@ -41,8 +41,10 @@ internal abstract record ObjectName(ClusterId Cluster)
 /// <param name="Number">A number that is unique among that node's tails.</param>
 internal sealed record TailName(ClusterId Cluster, DateTimeOffset Time, NodeId Node, ulong Number) : ObjectName(Cluster)
 {
-    public override string ToString() =>
-        $"{OfTails(Cluster)}{NameText.Of(Time)}-{NameText.Of(Node.Value)}-{NameText.Of(Number)}";
+    /// <summary>Returns a name that sorts just before the tails that were created at a time or later.</summary>
+    internal static string StartOf(ClusterId cluster, DateTimeOffset time) => $"{OfTails(cluster)}{NameText.Of(time)}";
+
+    public override string ToString() => $"{StartOf(Cluster, Time)}-{NameText.Of(Node.Value)}-{NameText.Of(Number)}";
 }
 
 /// <summary>The name of a sealed segment: a permanent object with a range of one group's log.</summary>

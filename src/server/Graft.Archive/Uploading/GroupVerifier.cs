@@ -280,6 +280,12 @@ internal sealed class GroupVerifier
         {
             found = found with { Start = found.Start with { TailsAfter = TailsAfter } };
         }
+        else if (listing.Tails.Count == 0)
+        {
+            // A store with soft delete would scan all deleted tails in every round of an idle cluster.
+            string recent = TailName.StartOf(_archive.Cluster, _clock.ToWallClock(begun) - TailSender.ClockSkewMax);
+            found = found with { Start = found.Start with { TailsAfter = recent } };
+        }
 
         if (
             verified.Range is not null
@@ -357,6 +363,11 @@ internal sealed class GroupVerifier
             _findings.Start is null
             || isRoutine
             || (suspectsProblem && (pause < Interval || begun - _fullListing.At >= pause));
+        if (isFull && suspectsProblem)
+        {
+            _archive.Shared?.IncludeOlder();
+        }
+
         ChainListing listing = await ChainListing.ReadAsync(
             _archive,
             _group.Id,

@@ -119,6 +119,7 @@ internal sealed class HistoryAudit
             : _nextListing > TimeSpan.Zero && IsSettled;
         if (!isSettled && _clock.Now >= _nextListing)
         {
+            _archive.Shared?.IncludeOlder();
             listing = await ChainListing.ReadAsync(_archive, _group.Id, _group.Epoch, null, cancellation);
             _probes.Update(listing);
             await InspectAsync(listing, keys, cancellation);

@@ -20,12 +20,18 @@ internal sealed class SharedTails(ArchiveLocation archive, IArchivedGroup any, U
     private static readonly TimeSpan LifetimeMax = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LifetimePerTail = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan ReadTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FullInterval = TimeSpan.FromHours(1);
 
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<string, Tail> _read = new(StringComparer.Ordinal);
     private Task<StoredObject[]>? _listing;
     private TimeSpan _expiry;
     private string _after = "";
+
+    // Where routine listings start. A store with soft delete scans the deleted tails too, a few thousand per request.
+    private string _start = "";
+    private TimeSpan _nextFull;
+    private bool _isFull;
 
     /// <summary>Lists the tails after a name, except for those known to contain only other groups.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
@@ -47,6 +53,15 @@ internal sealed class SharedTails(ArchiveLocation archive, IArchivedGroup any, U
         ];
     }
 
+    /// <summary>Makes the next listing include tails that appeared before the oldest known one.</summary>
+    internal void IncludeOlder()
+    {
+        lock (_gate)
+        {
+            (_nextFull, _listing) = (default, _isFull ? _listing : null);
+        }
+    }
+
     /// <summary>Returns a tail's runs, or null if they aren't known.</summary>
     internal IReadOnlyList<LogRun>? FindRuns(string name) =>
         _read.GetValueOrDefault(name)?.Runs?.ConvertAll(static each => each.Run);
@@ -61,14 +76,23 @@ internal sealed class SharedTails(ArchiveLocation archive, IArchivedGroup any, U
 
     private async Task<StoredObject[]> RefreshAsync()
     {
-        TimeSpan lifetime = LifetimeMin;
+        (TimeSpan lifetime, TimeSpan begun) = (LifetimeMin, clock.Now);
+        bool isFull = _isFull = begun >= _nextFull;
         try
         {
             List<StoredObject> all = await archive.Store.ListAllAsync(
                 ObjectName.OfTails(archive.Cluster),
                 ending,
-                _after
+                isFull || string.CompareOrdinal(_start, _after) < 0 ? _after : _start
             );
+            DateTimeOffset oldest = all.Take(1)
+                .Select(static each => ObjectName.Parse(each.Name))
+                .OfType<TailName>()
+                .Select(static tail => tail.Time)
+                .Append(clock.ToWallClock(begun) - TailSender.ClockSkewMax)
+                .Min();
+            _start = TailName.StartOf(archive.Cluster, oldest);
+            _nextFull = isFull ? begun + FullInterval : _nextFull;
             _after = all.Count > TailsMax ? all[^(TailsMax + 1)].Name : _after;
             StoredObject[] tails = [.. all.TakeLast(TailsMax)];
             foreach (StoredObject gone in _read.Values.Select(static each => each.Listed).Except(tails))

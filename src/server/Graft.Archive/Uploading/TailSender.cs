@@ -18,8 +18,8 @@ internal sealed class TailSender(ArchiveLocation archive, NodeId node, TimeProvi
     // A tail this large suggests that more entries are waiting.
     private const int FullBytes = TailBytes / 2;
 
-    // The allowance for clock skew between nodes.
-    private static readonly TimeSpan ClockSkewMax = TimeSpan.FromMinutes(10);
+    /// <summary>The allowance for clock skew between nodes.</summary>
+    internal static readonly TimeSpan ClockSkewMax = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, IReadOnlyList<LogRun>> _own = new(StringComparer.Ordinal);
@@ -128,7 +128,7 @@ internal sealed class TailSender(ArchiveLocation archive, NodeId node, TimeProvi
     /// </summary>
     internal void AbandonOld()
     {
-        string limit = $"{ObjectName.OfTails(archive.Cluster)}{NameText.Of(time.GetUtcNow() - TailCleaner.TailAge)}";
+        string limit = TailName.StartOf(archive.Cluster, time.GetUtcNow() - TailCleaner.TailAge);
         lock (_gate)
         {
             foreach ((string name, IReadOnlyList<LogRun> runs) in _own)
@@ -157,11 +157,10 @@ internal sealed class TailSender(ArchiveLocation archive, NodeId node, TimeProvi
             _hasSent = false;
         }
 
-        string prefix = ObjectName.OfTails(archive.Cluster);
         List<StoredObject> tails = await archive.Store.ListAllAsync(
-            prefix,
+            ObjectName.OfTails(archive.Cluster),
             cancellation,
-            after: $"{prefix}{NameText.Of(time.GetUtcNow() - ClockSkewMax)}"
+            after: TailName.StartOf(archive.Cluster, time.GetUtcNow() - ClockSkewMax)
         );
         HashSet<string> listed = tails.Select(static tail => tail.Name).ToHashSet(StringComparer.Ordinal);
         string[] others;

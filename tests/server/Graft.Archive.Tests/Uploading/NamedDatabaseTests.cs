@@ -43,6 +43,56 @@ public sealed class NamedDatabaseTests : IDisposable
             }
         );
 
+    // A store with soft delete scans the deleted tails that follow the start of a listing.
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    public void Routine_listings_skip_the_tails_that_were_deleted_long_ago(bool hasNamed, bool hasTails) =>
+        Play(
+            async (world, cluster) =>
+            {
+                List<ArchivedCluster> all = hasNamed ? [cluster, cluster.Create("shop", 1)] : [cluster];
+                await world.DelayAsync(TimeSpan.FromSeconds(30));
+                foreach (ArchivedCluster each in hasTails ? [] : all)
+                {
+                    await cluster[0].Archiver.SealForDropAsync(each.On(0), Sample.Token);
+                }
+
+                Array.ForEach(hasTails ? [] : Tails, name => _store.Objects.Remove(name));
+                await world.DelayAsync(TimeSpan.FromMinutes(2));
+                List<string> starts = [];
+                _store.OnList = (prefix, after) =>
+                    starts.AddRange(prefix == ObjectName.OfTails(Sample.Cluster) ? [after] : []);
+                string old = TailName.StartOf(Sample.Cluster, cluster.Now - TimeSpan.FromHours(1));
+
+                await world.DelayAsync(TimeSpan.FromMinutes(2));
+
+                Assert.NotEmpty(starts);
+                Assert.All(starts, start => Assert.True(string.CompareOrdinal(start, old) > 0, start));
+                Assert.Empty(cluster.Troubles);
+            }
+        );
+
+    [Fact]
+    public void A_tail_from_a_leader_whose_clock_is_far_behind_is_found() =>
+        Play(
+            async (world, cluster) =>
+            {
+                ArchivedCluster shop = cluster.Create("shop", 1);
+                await world.DelayAsync(TimeSpan.FromSeconds(60));
+                _store.Drops = static _ => true;
+
+                shop.Write();
+                var name = new TailName(Sample.Cluster, cluster.Now - TimeSpan.FromHours(5), new(2), 1);
+                LogPart part = new(shop.Id, shop.Epoch, default, [shop.Log[^1]]);
+                _store.Objects[$"{name}"] = LogObjectWriter.WriteTail(name, ArchiveKeys.None, [part]).ToArray();
+                await world.DelayAsync(TimeSpan.FromSeconds(90));
+
+                Assert.Equal(shop.Last, cluster[2].Archiver.FindRestorable(shop.On(2))?.Last);
+            }
+        );
+
     [Fact]
     public void The_loss_of_an_idle_databases_tail_is_reported_by_name_and_repaired() =>
         Play(
