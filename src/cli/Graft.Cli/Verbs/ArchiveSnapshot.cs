@@ -11,14 +11,16 @@ internal static class ArchiveSnapshot
     {
         var acceptLoss = new Option<bool>("--accept-loss")
         {
-            Description =
-                "Clear the health conditions which report that restore points were lost or that the archive's "
-                + "encryption key was removed",
+            Description = "Clear the health condition which reports that restore points were lost",
+        };
+        var noEncrypt = new Option<bool>("--no-encrypt")
+        {
+            Description = "Turn off the archive's encryption, once all nodes run without --archive-key",
         };
         return verbs.With(
             new GraftVerb("snapshot", "Upload a base snapshot to the cluster's archive now")
             {
-                Options = { acceptLoss },
+                Options = { acceptLoss, noEncrypt },
                 Examples = ["graft archive snapshot", "graft archive snapshot -c 10.0.0.1:8080"],
                 Remarks =
                 [
@@ -40,12 +42,19 @@ internal static class ArchiveSnapshot
                         ? [NodeAddress.Parse(leader.Address), .. run.Seeds.Addresses]
                         : run.Seeds.Addresses
                 );
+                string query = (run.Typed.GetValue(acceptLoss), run.Typed.GetValue(noEncrypt)) switch
+                {
+                    (true, true) => "?accept_loss&no_encrypt",
+                    (true, false) => "?accept_loss",
+                    (false, true) => "?no_encrypt",
+                    _ => "",
+                };
                 string body;
                 await using (WaitNotice.Begin(run, "waiting for the upload"))
                 {
                     using HttpResponseMessage response = await http.SendAsync(
                         HttpMethod.Post,
-                        $"api/v1/archive/snapshots{(run.Typed.GetValue(acceptLoss) ? "?accept_loss" : "")}",
+                        $"api/v1/archive/snapshots{query}",
                         null,
                         cancellation
                     );
@@ -53,6 +62,16 @@ internal static class ArchiveSnapshot
                 }
 
                 using var stored = JsonDocument.Parse(body);
+                if (run.Typed.GetValue(noEncrypt) && !stored.RootElement.TryGetProperty("encrypted", out _))
+                {
+                    throw new FailureException(
+                        new Failure(FailureCode.Incompatible, "the leader's release doesn't support --no-encrypt")
+                        {
+                            Hints = ["upgrade all nodes first"],
+                        }
+                    );
+                }
+
                 string place = stored.RootElement.GetProperty("place").GetString()!;
                 ulong index = stored.RootElement.GetProperty("index").GetUInt64();
                 long bytes = stored.RootElement.GetProperty("bytes").GetInt64();

@@ -10,7 +10,7 @@ internal static class ArchiveEncryptionRules
     internal const string Off = "off";
     internal const string KeyRemoved = "key-removed";
 
-    /// <summary>Whether the node encrypts its uploads and, if not, whether it once had a key for the archive.</summary>
+    /// <summary>Whether the node encrypts its uploads and, if not, whether the archive requires a key.</summary>
     internal static readonly Fact Mode = new("archive-encryption");
 
     /// <summary>Present if the node has a key, but its configuration no longer names one.</summary>
@@ -19,14 +19,14 @@ internal static class ArchiveEncryptionRules
     internal static readonly ConditionKind Encryption = new(
         "archive-encryption",
         HealthQuestion.Restore,
-        "A node that had an archive key was restarted without one. Warns before that restart, and if only some nodes "
-            + "have a key.",
+        "A node has no key for the encrypted archive, so it uploads nothing. Warns before a restart that would remove "
+            + "the key.",
         "Start all nodes with `--archive-key`, or [turn off encryption](continuous-backup.md#turn-off-encryption)."
     );
 
     internal static readonly RuleSet Rules = new(Evaluate, [Encryption]);
 
-    private const string Effect = "a restore with the key rejects unencrypted uploads";
+    private const string Effect = "a leader without the key can't add writes to the encrypted archive";
 
     private static IEnumerable<Condition> Evaluate(ClusterFacts cluster)
     {
@@ -46,10 +46,10 @@ internal static class ArchiveEncryptionRules
         Mode.Text(vitals) switch
         {
             KeyRemoved => Encryption.Failing(
-                $"{name} no longer encrypts the archive, because it was restarted without a key",
-                $"{Effect}. Restart the node with --archive-key. If you meant to turn off encryption, confirm that "
-                    + "once all nodes run without a key",
-                $"graft archive snapshot --accept-loss{cluster.CommandSuffix}"
+                $"{name} has no key for the encrypted archive",
+                $"{Effect}. Restart the node with --archive-key. To turn off encryption instead, confirm that once "
+                    + "all nodes run without a key",
+                $"graft archive snapshot --no-encrypt{cluster.CommandSuffix}"
             ),
             Off when hasKey => Encryption
                 .Warning(
@@ -59,10 +59,10 @@ internal static class ArchiveEncryptionRules
                 .Announced("only some nodes encrypt the archive"),
             On when EndsAtRestart.Number(vitals) == 1 => Encryption
                 .Warning(
-                    $"{name} will stop encrypting the archive at its next start",
+                    $"{name} will have no archive key after its next start",
                     $"{Effect}. Put archive-key back into the node's configuration"
                 )
-                .Announced("a restart would turn off the archive's encryption"),
+                .Announced("a restart would remove the archive's key"),
             _ => null,
         };
 }

@@ -24,7 +24,10 @@ internal sealed class InventoryReader(IArchiveStore store, ClusterId cluster, Ar
         {
             foreach (StoredObject each in objects)
             {
-                if (ObjectName.Parse(each.Name) is { } name && !found.Contains(name.Cluster))
+                if (
+                    ObjectName.Parse(each.Name) is { } name and not EncryptionMarkerName
+                    && !found.Contains(name.Cluster)
+                )
                 {
                     found.Add(name.Cluster);
                 }

@@ -23,6 +23,9 @@ internal static class NameReader
             [_, NameText.Metadata, _] => ReadMetadata(new(cluster), parts),
             [_, NameText.Databases, string database, _] => ReadMarker(new(cluster), database, parts),
             [_, NameText.Days, _] => ReadDay(new(cluster), parts),
+            [_, NameText.Encryption, _]
+                when parts is [string order, string state] && NameText.TryRead(order, out ulong number) =>
+                new EncryptionMarkerName(new(cluster), number, state == NameText.On),
             [_, NameText.Engines, { Length: Sha256Digits } hash] when hash.All(char.IsAsciiHexDigitLower) =>
                 new EngineName(new(cluster), hash),
             [_, string group, string epoch, string kind, _]

@@ -18,6 +18,9 @@ internal static class NameText
     internal const string Created = "created";
     internal const string Dropped = "dropped";
     internal const string Days = "days";
+    internal const string Encryption = "encryption";
+    internal const string On = "on";
+    internal const string Off = "off";
 
     private const string TimeFormat = "yyyyMMdd'T'HHmmssfffffff";
 

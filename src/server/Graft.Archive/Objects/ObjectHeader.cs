@@ -14,6 +14,7 @@ internal readonly record struct ObjectHeader(ulong KeyId, UInt128 Salt)
     internal const ushort Version = 1;
 
     private const int CheckAt = Size - sizeof(uint);
+    private const int KeyIdAt = 16;
     private const int SaltAt = 24;
 
     private static ReadOnlySpan<byte> Magic => "GRAFTARC"u8;
@@ -24,6 +25,22 @@ internal readonly record struct ObjectHeader(ulong KeyId, UInt128 Salt)
         Span<byte> salt = stackalloc byte[16];
         Entropy.Fill(salt);
         return new(key?.Id ?? 0, BinaryPrimitives.ReadUInt128LittleEndian(salt));
+    }
+
+    /// <summary>Returns whether the start of an object names a key, without verifying the header.</summary>
+    internal static bool NamesKey(ReadOnlySpan<byte> bytes) =>
+        bytes.Length >= Size && BinaryPrimitives.ReadUInt64LittleEndian(bytes[KeyIdAt..]) != 0;
+
+    /// <summary>Reads the <see cref="KeyId"/> of a stored object.</summary>
+    /// <exception cref="ArchiveException">The header is unreadable or invalid.</exception>
+    internal static async Task<ulong> ReadKeyIdAsync(
+        IArchiveStore store,
+        string name,
+        CancellationToken cancellationToken
+    )
+    {
+        ReadOnlyMemory<byte> header = await store.ReadAsync(name, 0, Size, cancellationToken);
+        return Read(name, header.Span).KeyId;
     }
 
     /// <summary>Parses and verifies a header.</summary>
@@ -55,7 +72,7 @@ internal readonly record struct ObjectHeader(ulong KeyId, UInt128 Salt)
         ushort version = BinaryPrimitives.ReadUInt16LittleEndian(bytes[8..]);
         return version == Version
             ? new(
-                BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..]),
+                BinaryPrimitives.ReadUInt64LittleEndian(bytes[KeyIdAt..]),
                 BinaryPrimitives.ReadUInt128LittleEndian(bytes[SaltAt..])
             )
             : throw new ArchiveException(
@@ -74,7 +91,7 @@ internal readonly record struct ObjectHeader(ulong KeyId, UInt128 Salt)
         bytes.Clear();
         Magic.CopyTo(bytes);
         BinaryPrimitives.WriteUInt16LittleEndian(bytes[8..], Version);
-        BinaryPrimitives.WriteUInt64LittleEndian(bytes[16..], KeyId);
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes[KeyIdAt..], KeyId);
         BinaryPrimitives.WriteUInt128LittleEndian(bytes[SaltAt..], Salt);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes[CheckAt..], CheckOf(bytes, name));
     }

@@ -10,6 +10,9 @@ internal sealed record ArchiverOptions
 
     internal TimeSpan Retention { get; init; } = RetentionDefault;
 
+    /// <summary>The guard that the archive's store goes through. The archiver pauses while it blocks uploads.</summary>
+    internal EncryptionGuard? Encryption { get; init; }
+
     /// <summary>The accounts and settings to upload separately; null if an archived group contains them.</summary>
     internal MetadataSource? Metadata { get; init; }
 
@@ -47,7 +50,7 @@ internal sealed record ArchiverOptions
     internal Func<ArchiveKeys>? ReadKeys { get; init; }
 }
 
-/// <summary>Records that another cluster writes to the archive, so this one must not.</summary>
-/// <param name="Why">A description of the conflict and the remedy.</param>
-/// <param name="Since">When the conflict was detected.</param>
+/// <summary>Records that this node must not write to the archive.</summary>
+/// <param name="Why">A description of the cause and the remedy.</param>
+/// <param name="Since">When the cause was detected.</param>
 internal sealed record Refusal(string Why, DateTimeOffset Since);

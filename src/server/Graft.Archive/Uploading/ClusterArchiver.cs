@@ -39,7 +39,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     private readonly NodeId _node;
     private readonly Lock _gate = new();
     private readonly Dictionary<GroupId, GroupUpkeep> _upkeep = [];
-    private readonly FailureTracker[] _failures = [new(), new(), new(), new(), new(), new(), new()];
+    private readonly FailureTracker[] _failures = [new(), new(), new(), new(), new(), new(), new(), new()];
     private readonly CancellationTokenSource _ending = new();
 
     // Canceled after the final upload, which still needs the shared listing of tails.
@@ -91,6 +91,9 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             RepeatAsync(_failures[3], VerifyAsync),
             RepeatAsync(_failures[4], RepairAsync),
             _metadata is null && _markers is null ? Task.CompletedTask : RepeatAsync(_failures[5], SendMetadataAsync),
+            options.Encryption is null
+                ? Task.CompletedTask
+                : RepeatAsync(_failures[7], CheckEncryptionAsync, needsAccess: false),
         ];
     }
 
@@ -103,7 +106,7 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             long waiting = Volatile.Read(ref _waitingSince);
             DateTimeOffset? since = waiting == 0 ? null : new(waiting, TimeSpan.Zero);
             TimeSpan behind = since is { } oldest ? now - oldest : TimeSpan.Zero;
-            if (Volatile.Read(ref _refused) is { } refused)
+            if (Obstacle is { } refused)
             {
                 return new(behind, refused.Since, refused.Why);
             }
@@ -134,11 +137,14 @@ internal sealed class ClusterArchiver : IAsyncDisposable
     /// <summary>The number of repairs that this node has started because objects were lost or corrupt.</summary>
     internal long Repairs => Interlocked.Read(ref _repairs);
 
+    // A witness has no groups here, so it uploads nothing and needs no key.
+    private Refusal? Obstacle =>
+        Volatile.Read(ref _refused)
+        ?? (_options.Encryption?.Blocked is { } blocked && _groups().Count > 0 ? blocked : null);
+
     /// <summary>Returns the restore points of a group that this node has verified, or null if there are none.</summary>
     internal RestorableState? FindRestorable(IArchivedGroup group) =>
-        Volatile.Read(ref _refused) is null && UpkeepOf(group) is { Damage.Trouble: null } upkeep
-            ? upkeep.Verifier.Restorable
-            : null;
+        Obstacle is null && UpkeepOf(group) is { Damage.Trouble: null } upkeep ? upkeep.Verifier.Restorable : null;
 
     /// <summary>Returns the errors for a group's objects that this node has found corrupt.</summary>
     internal IReadOnlyList<ArchiveException> FindDamaged(IArchivedGroup group) => UpkeepOf(group).Verifier.Damaged;
@@ -270,6 +276,11 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             using IDisposable slot = await _requests.EnterAsync(either.Token);
             if (Volatile.Read(ref _refused) is null)
             {
+                if (_options.Encryption is { Blocked: not null } guard)
+                {
+                    await guard.DemandAsync(either.Token);
+                }
+
                 return await work(either.Token);
             }
         }
@@ -296,7 +307,11 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             ? (since, _options.Databases?.Describe(group.Id, why) ?? why)
             : null;
 
-    private async Task RepeatAsync(FailureTracker failures, Func<CancellationToken, Task<TimeSpan>> work)
+    private async Task RepeatAsync(
+        FailureTracker failures,
+        Func<CancellationToken, Task<TimeSpan>> work,
+        bool needsAccess = true
+    )
     {
         int failureCount = 0;
         while (!_ending.IsCancellationRequested && Volatile.Read(ref _refused) is null)
@@ -304,7 +319,8 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             TimeSpan pause;
             try
             {
-                pause = await work(_ending.Token);
+                // The log retains the entries while the key is missing, as during an outage of the storage.
+                pause = needsAccess && Obstacle is not null ? Interval : await work(_ending.Token);
                 failures.Succeed();
                 failureCount = 0;
             }
@@ -350,6 +366,16 @@ internal sealed class ClusterArchiver : IAsyncDisposable
             _retentionFloor.End();
             _options.OnRefused?.Invoke(refusal);
         }
+    }
+
+    private async Task<TimeSpan> CheckEncryptionAsync(CancellationToken cancellation)
+    {
+        if (_groups().Count > 0)
+        {
+            await _options.Encryption!.PollAsync(cancellation);
+        }
+
+        return Obstacle is null ? Interval : MaintenanceInterval;
     }
 
     private async Task<TimeSpan> SendAsync(CancellationToken cancellation)

@@ -52,6 +52,7 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
     internal async Task SendSnapshotAsync(RequestContext exchange)
     {
         bool acceptsLoss = exchange.Parameters.Has("accept_loss");
+        bool endsEncryption = exchange.Parameters.Has("no_encrypt");
         if (await cluster.TryRedirectAsync(exchange))
         {
             return;
@@ -76,6 +77,12 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
 
         try
         {
+            if (endsEncryption)
+            {
+                await RequireNoKeyAsync(exchange.Aborted);
+                await archive.TurnOffEncryptionAsync(exchange.Aborted);
+            }
+
             ArchivedBase stored = await archive.SendBaseAsync(cluster.Group.Id, exchange.Aborted);
             if (acceptsLoss)
             {
@@ -92,6 +99,11 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
                 ["index"] = stored.Last.Value,
                 ["bytes"] = stored.Bytes,
             };
+            if (endsEncryption)
+            {
+                response["encrypted"] = false;
+            }
+
             await exchange.RespondJsonAsync(json => JsonTree.Write(json, response));
         }
         catch (ArchiveException exception)
@@ -118,6 +130,23 @@ internal sealed class ArchiveApi(ClusterView cluster, NodeArchive? archive)
                 ["lag_seconds"] = verdict.Lag?.TotalSeconds,
             }
             : null;
+    }
+
+    // A node with a key would turn encryption on again.
+    private async Task RequireNoKeyAsync(CancellationToken cancellation)
+    {
+        if (
+            (await cluster.QueryMembersAsync(cancellation)).Any(static report =>
+                report.Vitals is { IsWitness: false } vitals
+                && ArchiveEncryptionRules.Mode.Text(vitals) is ArchiveEncryptionRules.On
+            )
+        )
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status409Conflict,
+                "encryption can't be turned off while a node has a key; restart all nodes without --archive-key first"
+            );
+        }
     }
 
     private async Task AddInventoryAsync(JsonObject response, NodeArchive nodeArchive, RequestContext exchange)

@@ -29,13 +29,13 @@ internal sealed class NodeArchive : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly IArchiveStore _store;
     private readonly ArchiveKeys _keys;
-    private readonly EncryptionMarker _encryption;
     private readonly LogRetentionFloor _needed = new();
     private readonly CancellationTokenSource _ending = new();
     private readonly SemaphoreSlim _inventoryLock = new(1);
     private readonly Lock _gate = new();
     private GraftNode? _node;
     private GraftGroup? _found;
+    private EncryptionGuard? _encryption;
     private ClusterArchiver? _archiver;
     private ArchivedGroup? _group;
     private ArchivedDatabases? _named;
@@ -57,8 +57,6 @@ internal sealed class NodeArchive : IAsyncDisposable
     )
     {
         (_settings, _data, _store, _keys, _log, _time) = (settings, data, store, keys, log, time);
-        var file = new ArchiveNotesFile(settings.DataDirectory, "archive-encrypted", store.Location);
-        _encryption = new EncryptionMarker(file, data.Id, hasKey: keys.Current is not null);
 
         // Set before the node starts, because it may finish an interrupted drop at once.
         if (data.Databases is { } host)
@@ -149,7 +147,7 @@ internal sealed class NodeArchive : IAsyncDisposable
             return null;
         }
 
-        return new NodeArchive(settings, data, ArchiveStores.Open(url, time, log), settings.ReadKeys(), log, time);
+        return new NodeArchive(settings, data, ArchiveStores.Open(url, time), settings.ReadKeys(), log, time);
     }
 
     /// <summary>
@@ -172,12 +170,16 @@ internal sealed class NodeArchive : IAsyncDisposable
         var probes = new ArchiveNotesFile(_settings.DataDirectory, "archive-objects", Location);
         var marker = new ArchiveConflictMarker(_settings.DataDirectory, Location);
         var location = new ArchiveLocation(_store, node.Cluster, _keys);
+        var encrypted = new ArchiveNotesFile(_settings.DataDirectory, "archive-encrypted", Location);
+        _encryption = new EncryptionGuard(location, _data.Id, encrypted, _time);
+        location = new ArchiveLocation(_encryption, node.Cluster, _keys);
         _named = _data.Databases is { } host
             ? new ArchivedDatabases(node, host, _data, _settings.DataDirectory, _time)
             : null;
         var options = new ArchiverOptions
         {
             Retention = Retention,
+            Encryption = _encryption,
             Metadata = _data.Metadata,
             Databases = _named?.Source,
             Refused = marker.Read(),
@@ -190,7 +192,6 @@ internal sealed class NodeArchive : IAsyncDisposable
             SaveProbes = probes.Write,
             ReadKeys = () => ReadKeyFile(out _) ?? _keys,
         };
-        _encryption.RecordKey();
         _node = node;
         _reader = new InventoryReader(_store, node.Cluster, _keys);
         Volatile.Write(ref _archiver, new ClusterArchiver(location, node.Id, ListGroups, _needed, options, _time));
@@ -233,7 +234,7 @@ internal sealed class NodeArchive : IAsyncDisposable
         };
     }
 
-    /// <summary>Accepts lost restore points and a removed key, and returns the notification for the members.</summary>
+    /// <summary>Accepts lost restore points, and returns the notification for the members.</summary>
     internal byte[] AcceptLoss(GroupId database)
     {
         byte[] body = new byte[2 * sizeof(ulong)];
@@ -251,6 +252,9 @@ internal sealed class NodeArchive : IAsyncDisposable
             Accept(database, new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(body)));
         }
     }
+
+    /// <inheritdoc cref="EncryptionGuard.TurnOffAsync"/>
+    internal Task TurnOffEncryptionAsync(CancellationToken cancellation) => _encryption!.TurnOffAsync(cancellation);
 
     /// <inheritdoc cref="ClusterArchiver.SendBaseAsync"/>
     internal Task<ArchivedBase> SendBaseAsync(GroupId database, CancellationToken cancellation) =>
@@ -294,6 +298,7 @@ internal sealed class NodeArchive : IAsyncDisposable
             await _archiver.DisposeAsync();
         }
 
+        _encryption?.Dispose();
         _store.Dispose();
         _ending.Dispose();
         _inventoryLock.Dispose();
@@ -310,7 +315,6 @@ internal sealed class NodeArchive : IAsyncDisposable
 
     private LogIndex Accept(GroupId database, LogIndex first)
     {
-        _encryption.AcceptRemoval();
         if (!GroupNames.IsAssigned(database))
         {
             Volatile.Read(ref _archiver)?.Dropped.Accept();
@@ -330,7 +334,12 @@ internal sealed class NodeArchive : IAsyncDisposable
             .FirstOrDefault(static why => why is not null);
         bool hasKey = (ReadKeyFile(out string? error) ?? ArchiveKeys.None).Has(_keys.Current?.Id ?? 0);
         vitals = CredentialFileRules.ArchiveProblem.Set(vitals, error);
-        vitals = ArchiveEncryptionRules.Mode.Set(vitals, _encryption.Mode);
+        vitals = ArchiveEncryptionRules.Mode.Set(
+            vitals,
+            _keys.Current is not null ? ArchiveEncryptionRules.On
+                : _encryption?.Blocked is not null ? ArchiveEncryptionRules.KeyRemoved
+                : ArchiveEncryptionRules.Off
+        );
         vitals = ArchiveRules.Cluster.Set(vitals, _node?.Cluster.ToString());
         vitals = ArchiveRules.HasUnencrypted.Set(vitals, all.Any(static each => each.Audit.HasUnencrypted) ? 1 : null);
         vitals = ArchiveHistoryRules.FileWithoutKey.Set(vitals, hasKey ? null : _settings.KeyFile);

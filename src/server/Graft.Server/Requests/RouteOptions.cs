@@ -193,7 +193,11 @@ internal static class RouteOptions
         );
 
     internal static OptionTable ArchiveSnapshot { get; } =
-        new(Flag("accept_loss", "Stop reporting lost restore points and a removed archive key."), Redirect);
+        new(
+            Flag("accept_loss", "Stop reporting lost restore points."),
+            Flag("no_encrypt", "Turn off the archive's encryption first. Rejected while a node has a key."),
+            Redirect
+        );
 
     internal static OptionTable ArchiveSearch { get; } =
         new(Duration("timeout", "1h", "The time limit. The default is 10m."));

@@ -21,7 +21,12 @@ internal sealed record Experiment(Func<FaultCluster, Task<bool>> Predict, Func<F
         RestoreAsync(cluster, ["--archive-key", cluster.PathOf("archive-key")])
     );
 
-    /// <summary>Restores the same points with only the options that <c>graft doctor</c> prints.</summary>
+    /// <summary>Stores the current state in the archive.</summary>
+    internal static readonly Experiment UploadSnapshot = new(IsOk("restore"), static async cluster =>
+        (await cluster.RunAsync("archive", "snapshot")).Code == 0
+    );
+
+    /// <summary>Restores the oldest and newest point with only the options that <c>graft doctor</c> prints.</summary>
     internal static readonly Experiment RestoreAsAdvised = new(IsOk("restore"), static async cluster =>
     {
         string[] words = (await cluster.RunAsync("doctor")).Output.Split(

@@ -196,7 +196,7 @@ internal static class Faults
             Archived,
             static c => RestartAsync(c, hasArchiveKey: false),
             "archive-encryption failing",
-            RestoreArchive,
+            UploadSnapshot,
             false
         ),
         ["archive encryption turned off"] = new(Archived, TurnOffEncryptionAsync, "", Write, true),
@@ -290,12 +290,15 @@ internal static class Faults
         cluster.HasArchiveKey = hasArchiveKey;
         await cluster.RestartAsync(0);
         await cluster.SucceedAsync("command", "INSERT INTO t VALUES (2)");
-        await cluster.SucceedAsync("archive", "snapshot");
+        Assert.Equal(hasArchiveKey, (await cluster.RunAsync("archive", "snapshot")).Code == 0);
     }
 
     private static async Task TurnOffEncryptionAsync(FaultCluster cluster)
     {
+        Assert.NotEqual(0, (await cluster.RunAsync("archive", "snapshot", "--no-encrypt")).Code);
         await RestartAsync(cluster, hasArchiveKey: false);
+        Assert.NotEqual(0, (await cluster.RunAsync("archive", "snapshot", "--accept-loss")).Code);
+        await cluster.SucceedAsync("archive", "snapshot", "--no-encrypt");
         await cluster.UntilAsync(async () =>
             (await cluster.RunAsync("doctor")).Output.Contains("lost restore points", StringComparison.Ordinal)
         );

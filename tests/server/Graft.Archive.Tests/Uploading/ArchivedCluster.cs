@@ -82,6 +82,9 @@ internal sealed class ArchivedCluster : IAsyncDisposable
     /// <summary>The retention period of the nodes that start from now on.</summary>
     internal TimeSpan Retention { get; set; } = ArchiverOptions.RetentionDefault;
 
+    /// <summary>Whether the nodes that start from now on guard the encryption, which release 0.6.0 doesn't.</summary>
+    internal bool GuardsEncryption { get; set; }
+
     internal ulong Term { get; private set; }
 
     internal IEnumerable<Member> Members => _members.Values;
@@ -158,8 +161,9 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         var needed = new LogRetentionFloor();
         var group = new Group(this, node) { Start = start };
         var place = new ArchiveLocation(new DiagnosingStore(store), Sample.Cluster, keys ?? ArchiveKeys.None);
+        EncryptionGuard? guard = GuardsEncryption ? new(place, Sample.Group, new(null, "note", ""), _time) : null;
         var archiver = new ClusterArchiver(
-            place,
+            guard is null ? place : new(guard, place.Cluster, place.Keys),
             new NodeId((ulong)node + 1),
             () => [group, .. _named.Where(static each => !each.IsDeleted).Select(each => each.On(node))],
             needed,
@@ -172,6 +176,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
                 LoadProbes = _ => _probes.GetValueOrDefault(node) ?? [],
                 SaveProbes = (_, lines) => _probes[node] = lines,
                 Retention = Retention,
+                Encryption = guard,
                 Databases = new(
                     id => _named.Find(each => each.Id == id) is { } named ? (named._name, null) : null,
                     id => _named.Exists(each => each.Id == id && each.IsDeleted)
@@ -182,7 +187,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
             },
             _time
         );
-        _members.Add(node, new Member(store, needed, group, archiver));
+        _members.Add(node, new Member(store, needed, group, archiver) { Guard = guard });
     }
 
     internal async Task StopAsync(int node)
@@ -219,6 +224,8 @@ internal sealed class ArchivedCluster : IAsyncDisposable
 
     internal sealed record Member(WeakStore Store, LogRetentionFloor Needed, Group Group, ClusterArchiver Archiver)
     {
+        internal EncryptionGuard? Guard { get; init; }
+
         internal RestorableState? Restorable => Archiver.FindRestorable(Group);
 
         internal HistoryAudit History => Archiver.FindHistory(Group);
