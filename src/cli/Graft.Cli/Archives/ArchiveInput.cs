@@ -16,11 +16,12 @@ internal sealed class ArchiveInput
             + "objects are authentic",
     };
 
-    private readonly Option<string?> _id = new("--cluster-id")
-    {
-        Description = "The cluster to read, if several clusters share the archive. graft archive lists their IDs",
-        HelpName = "id",
-    };
+    internal Option<string?> ClusterOption { get; } =
+        new("--cluster-id")
+        {
+            Description = "The cluster to read, if several clusters share the archive. graft archive lists their IDs",
+            HelpName = "id",
+        };
 
     internal DatabaseIdOption DatabaseId { get; } =
         new("The archived database to read, if a name was used several times. graft archive lists the IDs");
@@ -47,7 +48,7 @@ internal sealed class ArchiveInput
         verb.Options.Add(_allowsPlain);
         if (isOfOne)
         {
-            verb.Options.Add(_id);
+            verb.Options.Add(ClusterOption);
             verb.Options.Add(DatabaseId);
             verb.Options.Add(EpochOption);
         }
@@ -72,7 +73,7 @@ internal sealed class ArchiveInput
         try
         {
             return new OpenArchive(
-                new RetryingStore(ArchiveStores.Open(location, run.Terminal.Time, run.Warn), run.Terminal.Time),
+                new RetryingStore(ArchiveStores.Open(location, run.Terminal.Time), run.Terminal.Time),
                 run.Typed.GetValue(_allowsPlain) ? keys.AcceptingPlain() : keys,
                 url
             );
@@ -89,6 +90,7 @@ internal sealed class ArchiveInput
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
     /// <param name="running">The cluster to read unless the user specified one; null for the only one.</param>
     /// <param name="target">The cluster that a restore writes to, which an error identifies.</param>
+    /// <param name="usesName">Whether the name of the selected database may choose between clusters.</param>
     /// <exception cref="FailureException">
     /// No cluster matches, or the archive has several and none was specified.
     /// </exception>
@@ -97,13 +99,14 @@ internal sealed class ArchiveInput
         OpenArchive archive,
         CancellationToken cancellation,
         ClusterId? running = null,
-        ClusterId? target = null
+        ClusterId? target = null,
+        bool usesName = true
     )
     {
         IReadOnlyList<ClusterId> clusters = await archive.ListAsync(cancellation);
-        string? typed = run.Typed.GetValue(_id) ?? running?.ToString();
+        string? typed = run.Typed.GetValue(ClusterOption) ?? running?.ToString();
         ClusterId[] matches = [.. clusters.Where(id => typed is null || IsNamed(id, typed))];
-        if (matches.Length > 1 && run.Database is { } name)
+        if (matches.Length > 1 && usesName && run.Database is { } name)
         {
             matches = await NarrowAsync(archive, matches, name, cancellation);
         }

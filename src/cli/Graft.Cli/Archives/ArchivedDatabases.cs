@@ -153,6 +153,16 @@ internal sealed class ArchivedDatabases(OpenArchive archive, ClusterId cluster)
             );
         }
 
+        if (chosen is { IsErased: true })
+        {
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Refused,
+                    $"the database with ID {chosen.Group.Value} was erased from the archive"
+                )
+            );
+        }
+
         // An ID alone needs no marker, so that a lost marker doesn't hide the data.
         if ((name is null ? id : chosen?.Group) is not { } group)
         {

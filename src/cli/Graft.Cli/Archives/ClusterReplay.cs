@@ -57,7 +57,11 @@ internal sealed class ClusterReplay(
                 continue;
             }
 
-            if (!allowsOlder || found.Histories.Any(each => each.Group == id && each.Restorable.Count > 0))
+            if (markers.GetValueOrDefault(id) is { IsErased: true })
+            {
+                run.Warn($"omitting the database {label}, which was erased from the archive");
+            }
+            else if (!allowsOlder || found.Histories.Any(each => each.Group == id && each.Restorable.Count > 0))
             {
                 bool isYoung = end - (named?.CreatedAt ?? CreatedAt(id)) <= CreationMax;
                 Keep(await ReplayAsync(id, label), label, isYoung, all);

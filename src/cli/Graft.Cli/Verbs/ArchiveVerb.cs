@@ -35,6 +35,7 @@ internal static class ArchiveVerb
             ],
         };
         input.AddTo(verb, isOfOne: false);
+        verb.Subcommands.Add(ArchiveErase.Build(verbs));
         verb.Subcommands.Add(ArchiveFind.Build(verbs));
         verb.Subcommands.Add(ArchiveSnapshot.Build(verbs));
         verb.Subcommands.Add(ArchiveUndo.Build(verbs));
@@ -77,7 +78,14 @@ internal static class ArchiveVerb
             var part = new Part(cluster, found, []);
             foreach (ArchivedDatabase each in await catalog.ListAsync(choice.Text, cancellation))
             {
-                part.Databases[each.Group] = (await catalog.LabelAsync(each, cancellation), each);
+                if (each.IsErased)
+                {
+                    part.Erased.Add(each.Group);
+                }
+                else
+                {
+                    part.Databases[each.Group] = (await catalog.LabelAsync(each, cancellation), each);
+                }
             }
 
             IEnumerable<GroupId> groups =
@@ -86,7 +94,7 @@ internal static class ArchiveVerb
                     ? found.Histories.Select(static each => each.Group).Prepend(main).Union(part.Databases.Keys)
                 : choice.Name is null ? [main]
                 : part.Databases.Keys;
-            foreach (GroupId group in groups)
+            foreach (GroupId group in groups.Except(part.Erased))
             {
                 GroupSource source = catalog.SourceOf(group, part.Databases.GetValueOrDefault(group).Markers);
                 await AddAsync(
@@ -211,6 +219,8 @@ internal static class ArchiveVerb
 
         internal Dictionary<GroupId, (string Label, ArchivedDatabase Markers)> Databases { get; } = [];
 
+        internal HashSet<GroupId> Erased { get; } = [];
+
         // A missing range before the first restore point is not a gap, because every archive starts somewhere.
         internal bool HasGap =>
             LaterWrites is not null
@@ -229,6 +239,11 @@ internal static class ArchiveVerb
             )
             {
                 yield return $"{label} (--database-id {each.Group.Value}): {ArchivedDatabases.Describe(each)}";
+            }
+
+            foreach (GroupId group in Erased.Intersect(Found.Histories.Select(static each => each.Group)))
+            {
+                yield return $"--database-id {group.Value} is only partly erased; run 'graft archive erase' again";
             }
 
             foreach (ArchiveException damaged in Found.Damaged.Where(each => each.Object != LaterWrites?.Object))

@@ -25,14 +25,20 @@ internal static class ArchiveVerify
         {
             Arguments = { url },
             Options = { maxAge, all, ExtensionFlag.Option },
-            Examples = ["graft archive verify /backups/graft", "graft archive verify /backups/graft --max-age 1h"],
+            Examples =
+            [
+                "graft archive verify /backups/graft",
+                "graft archive verify /backups/graft --all --max-age 1h",
+            ],
             Remarks =
             [
                 "The command doesn't contact or change any node. The command restores a copy of",
                 "the database into the temporary directory (TMPDIR), which needs free space of",
                 "about four times the database size. The command then reads the whole copy,",
                 "compares its checksum with the last one recorded in the archived log (if there",
-                "is one), and deletes the copy. The exit code is 0 only if all checks pass.",
+                "is one), and deletes the copy. The exit code is 0 only if all checks pass. If",
+                "the archive has named databases, the exit code is 11 without --all or",
+                "--database.",
             ],
         };
         input.AddTo(verb);
@@ -48,15 +54,23 @@ internal static class ArchiveVerify
             return await ArchiveFailure.CatchAsync(archive, async () =>
             {
                 GroupSource main = await input.FindClusterAsync(run, archive, cancellation);
-                if (!run.Typed.GetValue(all))
+                if ((run.IsDatabaseSelected && !run.Typed.GetValue(all)) || input.DatabaseId.Read(run) is not null)
                 {
                     GroupSource selected = await input.SelectDatabaseAsync(run, archive, main, null, cancellation);
                     await VerifyAsync(run, archive, selected, ageMax, cancellation);
                     return 0;
                 }
 
-                List<string> problems = [];
                 var databases = new ArchivedDatabases(archive, main.Cluster);
+                if (!run.Typed.GetValue(all))
+                {
+                    RestoredDatabase verified = await VerifyAsync(run, archive, main, ageMax, cancellation);
+                    return await databases.ListExistingAsync(run, verified, cancellation) is [_, ..] omitted
+                        ? throw Omitted(omitted.ConvertAll(static each => each.Label))
+                        : 0;
+                }
+
+                List<string> problems = [];
                 List<(string Label, GroupSource Source)> named = await (
                     await TryVerifyAsync(DatabaseNames.Default, main) is { } first
                         ? databases.ListExistingAsync(run, first, cancellation)
@@ -68,7 +82,8 @@ internal static class ArchiveVerify
                 }
 
                 int dropped = (await databases.ListAsync(null, cancellation)).Count(each =>
-                    each.Drop is not null && !named.Exists(other => other.Source.Group == each.Group)
+                    each is { Drop: not null, IsErased: false }
+                    && !named.Exists(other => other.Source.Group == each.Group)
                 );
                 if (dropped > 0)
                 {
@@ -191,6 +206,15 @@ internal static class ArchiveVerify
             return trial.Made;
         }
     }
+
+    private static FailureException Omitted(List<string> names) =>
+        new(
+            new Failure(FailureCode.Incomplete, "only the default database was verified")
+            {
+                Facts = [$"not verified: {string.Join(", ", names)}"],
+                Hints = ["add --all to verify every database, or --database NAME to verify one"],
+            }
+        );
 
     private static TimeSpan ReadAge(string text) =>
         Durations.TryParse(text, out TimeSpan age) && age > TimeSpan.Zero

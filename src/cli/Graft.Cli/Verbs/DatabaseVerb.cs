@@ -100,7 +100,7 @@ internal static class DatabaseVerb
             Remarks =
             [
                 "If the cluster has an archive, graft restore --database NAME can restore the",
-                "database until its history expires.",
+                "database until its history expires. graft archive erase deletes that history.",
             ],
         };
         return verbs.With(verb, async (run, cancellation) =>

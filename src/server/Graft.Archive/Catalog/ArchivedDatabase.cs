@@ -14,6 +14,9 @@ internal sealed record ArchivedDatabase(IReadOnlyList<DatabaseMarkerName> Marker
     /// <summary>The drop's marker. Null if the database exists, or if a recovery has undone its drop.</summary>
     internal DatabaseMarkerName? Drop => Markers[^1].IsDrop ? Markers[^1] : null;
 
+    /// <summary>Whether the database's erasure has begun. A listing by name doesn't reveal that.</summary>
+    internal bool IsErased => Drop is { } drop && Markers.Contains(drop.AsErasure());
+
     /// <summary>Lists the creations of one name, or of all names, oldest first.</summary>
     /// <exception cref="ArchiveException">The storage doesn't respond.</exception>
     internal static async Task<ArchivedDatabase[]> ListAsync(

@@ -14,7 +14,8 @@ namespace Graft.Archive;
 /// <param name="IsDrop">Whether the marker records the drop.</param>
 /// <param name="Time">The time of the creation, or the time at which the drop was recorded.</param>
 /// <param name="Number">
-/// For a drop, the number of the next <see cref="DayName"/>. For a creation, a number that distinguishes its copies.
+/// For a drop, the number of the next <see cref="DayName"/>, or zero once the database is erased. For a creation, a
+/// number that distinguishes its copies.
 /// </param>
 internal sealed record DatabaseMarkerName(
     ClusterId Cluster,
@@ -34,6 +35,10 @@ internal sealed record DatabaseMarkerName(
     /// <summary>Returns the name prefix of the markers of one name, or of all markers.</summary>
     internal static string PrefixOf(ClusterId cluster, ulong? hash) =>
         $"{OfCluster(cluster)}{NameText.Databases}/{(hash is { } known ? $"{NameText.Of(known)}/" : "")}";
+
+    /// <summary>Returns the marker that replaces this drop's marker, and reveals nothing about the name.</summary>
+    /// <remarks>Release 0.6.0 reads it as a drop that has expired.</remarks>
+    internal DatabaseMarkerName AsErasure() => this with { NameHash = 0, Number = 0 };
 
     public override string ToString() =>
         $"{PrefixOf(Cluster, NameHash)}{NameText.Of(Group.Value)}-{NameText.Of(Epoch.Value)}-"

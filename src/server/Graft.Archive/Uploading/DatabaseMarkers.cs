@@ -25,7 +25,10 @@ internal sealed class DatabaseMarkers(
     private static readonly TimeSpan ListingInterval = TimeSpan.FromHours(1);
 
     private readonly HashSet<GroupId> _readable = [];
-    private readonly Queue<ArchivedDatabase> _expired = new();
+
+    // The groups whose objects must be deleted, with the markers to delete afterwards.
+    private readonly Queue<(GroupId Group, IReadOnlyList<DatabaseMarkerName> Markers)> _expired = new();
+    private HashSet<GroupId> _erased = [];
 
     // The databases that lack a drop marker or a tombstone. Expiry needs both, because a recovery can undo a drop.
     private Dictionary<GroupId, ArchivedDatabase> _existing = [];
@@ -53,6 +56,7 @@ internal sealed class DatabaseMarkers(
             );
             _existing = all.Where(each => each.Drop is null || !source.IsDeleted(each.Group))
                 .ToDictionary(static each => each.Group);
+            _erased = [.. all.Where(static each => each.IsErased).Select(static each => each.Group)];
             _readable.Clear();
             _search = ("", [.. all.Select(static each => each.Group)]);
             await FindExpiredAsync([.. all.Where(each => !_existing.ContainsKey(each.Group))], cancellation);
@@ -145,11 +149,18 @@ internal sealed class DatabaseMarkers(
         {
             if (
                 ulong.TryParse(folder, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id)
-                && !marked.Contains(new(id))
                 && source.IsDeleted(new(id))
             )
             {
-                await RecordDropAsync(new(id), nameHash: 0, epoch, cancellation);
+                if (_erased.Contains(new(id)))
+                {
+                    // The erasure was interrupted, or a node that hadn't learned of the drop has uploaded an object.
+                    _expired.Enqueue((new(id), []));
+                }
+                else if (!marked.Contains(new(id)))
+                {
+                    await RecordDropAsync(new(id), nameHash: 0, epoch, cancellation);
+                }
             }
 
             // This sorts after the group's remaining objects.
@@ -177,9 +188,15 @@ internal sealed class DatabaseMarkers(
         ulong through = Retention
             .FindCutoff(days.Select(static day => (new LogIndex(day.Number), day.Time)), now, retention)
             .Through.Value;
-        foreach (ArchivedDatabase each in dropped.Where(each => each.Drop!.Number <= through))
+
+        // An erasure's marker must remain for as long as any node's DroppedAudit expects the database.
+        foreach (
+            ArchivedDatabase each in dropped.Where(each =>
+                each.IsErased ? now - each.Drop!.Time - TimeSpan.FromDays(1) > retention : each.Drop!.Number <= through
+            )
+        )
         {
-            _expired.Enqueue(each);
+            _expired.Enqueue((each.Group, each.Markers));
         }
 
         foreach (DayName day in days.Where(day => day.Number < through))
@@ -191,7 +208,7 @@ internal sealed class DatabaseMarkers(
     // The drop's marker goes last, so that the next leader finishes an interrupted expiry.
     private async Task DeleteExpiredAsync(CancellationToken cancellation)
     {
-        if (!_expired.TryPeek(out ArchivedDatabase? database))
+        if (!_expired.TryPeek(out (GroupId Group, IReadOnlyList<DatabaseMarkerName> Markers) database))
         {
             return;
         }

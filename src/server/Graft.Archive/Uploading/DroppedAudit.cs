@@ -49,7 +49,15 @@ internal sealed class DroppedAudit(ArchiveLocation archive, ArchiverOptions opti
             if (clock.Now >= each.Due && clock.Now < deadline)
             {
                 (LogIndex before, each.Error) = (each.Last, await CheckAsync(each, cancellation));
-                each.Due = clock.Now + (each.Error is null ? CheckInterval : RetryInterval);
+
+                // An erasure writes its marker before it deletes anything.
+                if (each.FindLoss(keys) is not null && await IsErasedAsync(each.Group, cancellation))
+                {
+                    _hasUnsaved |= _all.Remove(each.Group);
+                    continue;
+                }
+
+                each.Due = clock.Now + (each.FindLoss(keys) is null ? CheckInterval : RetryInterval);
                 (each.IsGivenUp, each.MayBeLost) = (each.MayBeLost && each.FindLoss(keys) is not null, false);
                 _hasUnsaved |= each.IsGivenUp || each.Last != before;
             }
@@ -102,7 +110,11 @@ internal sealed class DroppedAudit(ArchiveLocation archive, ArchiverOptions opti
                 )
             )
             {
-                if (each.Drop is { } drop && _all.GetValueOrDefault(each.Group)?.Marker != drop)
+                if (each.IsErased)
+                {
+                    _hasUnsaved |= _all.Remove(each.Group);
+                }
+                else if (each.Drop is { } drop && _all.GetValueOrDefault(each.Group)?.Marker != drop)
                 {
                     _all[each.Group] = new(drop);
                 }
@@ -129,6 +141,11 @@ internal sealed class DroppedAudit(ArchiveLocation archive, ArchiverOptions opti
         }
     }
 
+    private async Task<bool> IsErasedAsync(GroupId group, CancellationToken cancellation) =>
+        Array.Exists(await ArchivedDatabase.ListAsync(archive.Store, archive.Cluster, null, cancellation), each =>
+            each.Group == group && each.IsErased
+        );
+
     // Returns why the last state is lost, whatever the keys are.
     private async Task<string?> CheckAsync(Dropped database, CancellationToken cancellation)
     {
@@ -150,8 +167,7 @@ internal sealed class DroppedAudit(ArchiveLocation archive, ArchiverOptions opti
             HashSet<ulong> keys = [];
             foreach (string name in names)
             {
-                ReadOnlyMemory<byte> header = await archive.Store.ReadAsync(name, 0, ObjectHeader.Size, cancellation);
-                keys.Add(ObjectHeader.Read(name, header.Span).KeyId);
+                keys.Add(await ObjectHeader.ReadKeyIdAsync(archive.Store, name, cancellation));
             }
 
             database.Keys = [.. keys];

@@ -71,7 +71,10 @@ internal sealed class TailCleaner(
             {
                 // A dropped database loses its markers when it expires.
                 marked ??= await ArchivedDatabase.ListAsync(archive.Store, archive.Cluster, null, cancellation);
-                if (now - tail.Time > options.Retention && !Array.Exists(marked, each => each.Group == run.Group))
+                if (
+                    Array.Find(marked, each => each.Group == run.Group)?.IsErased
+                    ?? now - tail.Time > options.Retention
+                )
                 {
                     return true;
                 }

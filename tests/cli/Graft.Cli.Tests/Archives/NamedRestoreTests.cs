@@ -480,12 +480,62 @@ public sealed class NamedRestoreTests : IDisposable
 
         Assert.Equal("ann", await ReadAsync("shop"));
         Assert.Contains("shop", (await RunAsync("archive", _archive)).Out, StringComparison.Ordinal);
-        Assert.Contains("omits: shop", (await RunAsync("archive", "verify", _archive)).Talk, StringComparison.Ordinal);
+        await ExpectTextAsync(FailureCode.Incomplete, "not verified: shop", "archive", "verify", _archive);
+        await RunAsync("archive", "verify", _archive, "--database", "default");
         Assert.Contains(
             "shop: restored",
             (await RunAsync("archive", "verify", _archive, "--all")).Out,
             StringComparison.Ordinal
         );
+    }
+
+    [Fact]
+    public async Task Only_a_dropped_database_is_erased_and_only_by_its_ID()
+    {
+        await using GraftServer server = await StartAsync("node", _archive);
+        await FillAsync("default", "root");
+        await CreateAsync("shop", "ann");
+        await ArchiveAsync("shop");
+        string dropped = $"{Find("shop").Id.Value}";
+        string before = TimeProvider.System.GetUtcNow().UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+        await RunAsync("database", "drop", "shop", "--yes");
+        await CreateAsync("shop", "bob");
+        await ArchiveAsync("shop");
+        await Poll.UntilAsync(() => Directory.GetFiles(_archive, "*-dropped-*", SearchOption.AllDirectories) is [_]);
+        string[] erase = ["archive", "erase", _archive, "--database-id"];
+
+        await ExpectTextAsync(FailureCode.Usage, dropped, "archive", "erase", _archive, "--database", "shop", "--yes");
+        await UploadWaitClock.NewTerminal().ExpectAsync(6, [.. erase, $"{Find("shop").Id.Value}", "--yes"]);
+        await ExpectTextAsync(FailureCode.Refused, "not confirmed", [.. erase, dropped]);
+        await RunAsync([.. erase, dropped, "--dry-run", "--yes"]);
+        await RunAsync("archive", "verify", _archive, "--database-id", dropped);
+        TestTerminal erased = await UploadWaitClock.NewTerminal().ExpectAsync(0, [.. erase, dropped, "--yes"]);
+        await RunAsync([.. erase, dropped, "--yes"]);
+
+        Assert.Contains("soft-deleted", erased.Out, StringComparison.Ordinal);
+        await ExpectTextAsync(
+            FailureCode.Refused,
+            "was erased",
+            "archive",
+            "verify",
+            _archive,
+            "--database-id",
+            dropped
+        );
+        Assert.DoesNotContain(dropped, (await RunAsync("archive", _archive)).Out, StringComparison.Ordinal);
+        await ExpectTextAsync(
+            0,
+            "erased",
+            "restore",
+            _archive,
+            "--all",
+            "--at",
+            before,
+            "--to",
+            _scratch.PathOf("all")
+        );
+        await RunAsync("restore", _archive, "--database", "shop", "--as", "copy");
+        await ExpectOwnerAsync("copy", "bob");
     }
 
     [Fact]

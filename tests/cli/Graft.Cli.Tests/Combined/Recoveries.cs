@@ -56,8 +56,10 @@ internal sealed class Recoveries(CombinedRun run, CombinedCluster cluster)
                 break;
             case 2 when database.Kind == Feature.NamedDatabase:
                 await ReexecuteAsync(database);
+                GroupId dropped = (await cluster.FindAsync(database.Name)).Id;
                 await cluster.RunAsync("database", "drop", database.Name, "--yes");
                 await cluster.RunAsync(["restore", run.Archive, .. flags, .. run.KeyFlags]);
+                await EraseAsync(dropped);
                 await database.RecordRestoreAsync(now, isNewLog: true);
                 break;
             default:
@@ -139,6 +141,14 @@ internal sealed class Recoveries(CombinedRun run, CombinedCluster cluster)
         await replay.GoToAsync(RestorePoint.Newest, TestContext.Current.CancellationToken);
 
         Assert.True(history.IsComplete, history.Unobserved ?? "The replay skipped entries.");
+    }
+
+    // The later restores show that the other databases in the same tails are intact, including the successor.
+    private async Task EraseAsync(GroupId dropped)
+    {
+        string[] erase = ["archive", "erase", run.Archive, "--database-id", $"{dropped.Value}", .. run.KeyFlags];
+        await Poll.UntilAsync(async () => await new TestTerminal().RunAsync([.. erase, "--dry-run"]) == 0);
+        await UploadWaitClock.NewTerminal().ExpectAsync(0, [.. erase, "--yes"]);
     }
 
     // Waits until the archive has a write, and returns its entry. Until then, it may not know the database either.
