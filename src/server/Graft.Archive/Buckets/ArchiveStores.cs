@@ -6,16 +6,9 @@ internal static class ArchiveStores
     /// <summary>Opens a store without contacting the storage, which may be unavailable.</summary>
     /// <param name="url">The archive's location.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="warn">Receives a warning about settings that are ignored.</param>
     /// <exception cref="ArchiveException">The URL has no usable region or endpoint.</exception>
-    internal static IArchiveStore Open(ArchiveUrl url, TimeProvider time, Action<string>? warn = null)
-    {
-        if (url is BucketUrl s3 && BucketEndpoint.FindIgnored(s3, Environment.GetEnvironmentVariable) is { } warning)
-        {
-            warn?.Invoke(warning);
-        }
-
-        return new DiagnosingStore(
+    internal static IArchiveStore Open(ArchiveUrl url, TimeProvider time) =>
+        new DiagnosingStore(
             url switch
             {
                 FolderUrl folder => new FolderStore(folder.Path, time),
@@ -24,5 +17,4 @@ internal static class ArchiveStores
                 _ => throw new ArgumentException($"Unsupported archive URL: {url}.", nameof(url)),
             }
         );
-    }
 }

@@ -10,28 +10,27 @@ internal static class BucketEndpoint
     private static readonly string[] Variables = ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"];
 
     /// <summary>Replaces <c>endpoint=env</c> with the endpoint in the environment.</summary>
-    /// <exception cref="ArchiveException">The environment has no valid endpoint.</exception>
+    /// <exception cref="ArchiveException">The endpoint is ambiguous, missing or invalid.</exception>
     internal static BucketUrl Resolve(BucketUrl url, Func<string, string?> environment) =>
-        url.Endpoint != BucketUrl.EnvironmentEndpoint ? url
-        : Find(environment) is not (string name, string value)
-            ? throw new ArchiveException(
+        (url.Endpoint, Find(environment)) switch
+        {
+            (null, (string name, _)) => throw new ArchiveException(
+                ArchiveError.Refused,
+                $"{url} has no endpoint, but {name} is set. To use the variable, add endpoint=env to the archive URL. "
+                    + "To use Amazon S3, unset the variable, or add "
+                    + "endpoint=https://s3.REGION.amazonaws.com&addressing=virtual."
+            ),
+            (not BucketUrl.EnvironmentEndpoint, _) => url,
+            (_, (_, string value)) when ArchiveUrl.IsEndpoint(value) => url with { Endpoint = value },
+            (_, (string name, _)) => throw new ArchiveException(
+                ArchiveError.Refused,
+                $"{name} is not a valid URL. Expected https://HOST:PORT, without a username or password."
+            ),
+            _ => throw new ArchiveException(
                 ArchiveError.Refused,
                 $"endpoint=env requires the environment variable {Variables[0]} or {Variables[1]}, but neither is set."
-            )
-        : ArchiveUrl.IsEndpoint(value) ? url with { Endpoint = value }
-        : throw new ArchiveException(
-            ArchiveError.Refused,
-            $"{name} is not a valid URL. Expected https://HOST:PORT, without a username or password."
-        );
-
-    /// <summary>Returns a warning if the environment names an endpoint other than the one that is used.</summary>
-    internal static string? FindIgnored(BucketUrl url, Func<string, string?> environment) =>
-        url.Endpoint != BucketUrl.EnvironmentEndpoint
-        && Find(environment) is (string name, string value)
-        && value.TrimEnd('/') != url.Endpoint?.TrimEnd('/')
-            ? $"{name} is ignored, and requests for {url} go to {url.Endpoint ?? "Amazon S3"}. To use the variable, "
-                + "set endpoint=env in the archive URL."
-            : null;
+            ),
+        };
 
     private static (string Name, string Value)? Find(Func<string, string?> environment)
     {

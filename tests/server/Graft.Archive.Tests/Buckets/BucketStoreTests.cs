@@ -171,17 +171,11 @@ public sealed class BucketStoreTests : IDisposable
     }
 
     [Theory]
-    [InlineData("env", "http://127.0.0.1:9/s3", "/s3/", null)]
-    [InlineData("env", "", "/all/", null)]
-    [InlineData("http://127.0.0.1:9/s3", "http://127.0.0.1:9/s3/", "/s3/", null)]
-    [InlineData("http://127.0.0.1:9/own", "http://127.0.0.1:9/s3", "/own/", "AWS_ENDPOINT_URL_S3 is ignored")]
-    [InlineData("http://127.0.0.1:9/own", "", "/own/", "AWS_ENDPOINT_URL is ignored")]
-    public async Task The_environments_endpoint_is_used_only_on_request(
-        string endpoint,
-        string s3,
-        string path,
-        string? warning
-    )
+    [InlineData("env", "http://127.0.0.1:9/s3", "/s3/")]
+    [InlineData("env", "", "/all/")]
+    [InlineData("http://127.0.0.1:9/own", "http://127.0.0.1:9/s3", "/own/")]
+    [InlineData("http://127.0.0.1:9/own", "", "/own/")]
+    public async Task The_environments_endpoint_is_used_only_on_request(string endpoint, string s3, string path)
     {
         _environment["AWS_ENDPOINT_URL"] = "http://127.0.0.1:9/all";
         _environment["AWS_ENDPOINT_URL_S3"] = s3;
@@ -192,21 +186,20 @@ public sealed class BucketStoreTests : IDisposable
         await store.DeleteAsync("a", Sample.Token);
 
         Assert.Equal($"{path}acme/a", Assert.Single(storage.Requests).RequestUri!.AbsolutePath);
-        Assert.Equal(warning, BucketEndpoint.FindIgnored(url, _environment.GetValueOrDefault)?.Split(',')[0]);
     }
 
-    [Fact]
-    public void An_archive_in_Amazon_S3_stays_there_with_a_warning()
+    [Theory]
+    [InlineData("AWS_ENDPOINT_URL")]
+    [InlineData("AWS_ENDPOINT_URL_S3")]
+    public void A_URL_without_an_endpoint_is_rejected_while_the_environment_names_one(string variable)
     {
-        _environment["AWS_ENDPOINT_URL"] = ScriptedStorage.Endpoint;
-        BucketUrl url = Url with { Endpoint = null };
+        _environment[variable] = ScriptedStorage.Endpoint;
 
-        Assert.Null(BucketEndpoint.Resolve(url, _environment.GetValueOrDefault).Endpoint);
-        Assert.Contains(
-            "go to Amazon S3. To use the variable, set endpoint=env",
-            BucketEndpoint.FindIgnored(url, _environment.GetValueOrDefault),
-            StringComparison.Ordinal
+        ArchiveException refused = Assert.Throws<ArchiveException>(() =>
+            Open(ScriptedStorage.Failing(HttpStatusCode.OK, ""), Url with { Endpoint = null })
         );
+
+        Assert.Contains($"{variable} is set. To use the variable, add", refused.Message, StringComparison.Ordinal);
     }
 
     [Theory]
