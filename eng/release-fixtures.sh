@@ -295,7 +295,8 @@ time.sleep(600)" >../run.log 2>&1 &
 # A backup of an application that embeds a node: the Counter example, after it has counted to at least 3.
 record_library() {
   cd "$work"
-  dotnet counter/Counter.dll --Graft:DataDirectory counter-data --Graft:Listen "$address" >counter.log 2>&1 &
+  dotnet counter/Counter.dll --Graft:DataDirectory counter-data --Graft:Listen "$address" \
+    --Graft:Peers "$address" --Graft:BootstrapExpect 1 >counter.log 2>&1 &
   node=$!
   wait_until grep -q "total 3" counter.log
   "$graft" backup "$output/counter.backup" -c "$address"

@@ -1,6 +1,8 @@
 # The key-value store on three pods. Every pod has the same configuration, and no bootstrap command is needed.
-# Replace key-value:1.0 with your image, and create the cluster secret first:
-#   kubectl create secret generic key-value --from-literal=secret="$(openssl rand -hex 32)"
+# Replace key-value:1.0 with your image, and create the cluster secret and the certificate first:
+#   graft init keys --secret --cert key-value-peers
+#   kubectl create secret generic key-value --from-file=keys/secret --from-file=keys/ca.pem \
+#     --from-file=keys/node.pem --from-file=keys/node-key.pem
 
 # One DNS name for all nodes, and one for each: key-value-0.key-value-peers and so on.
 # The names must resolve before the pods are ready, because the nodes become ready only after finding each other.
@@ -65,6 +67,11 @@ spec:
             # Keep this equal to the number of replicas.
             - { name: Graft__BootstrapExpect, value: "3" }
             - { name: Graft__SecretFile, value: "/secret/secret" }
+            - { name: Graft__Tls__CertificatePath, value: "/secret/node.pem" }
+            - { name: Graft__Tls__KeyPath, value: "/secret/node-key.pem" }
+            - { name: Graft__Tls__AuthorityPath, value: "/secret/ca.pem" }
+            # New nodes connect to each other by IP address, so all nodes share this name.
+            - { name: Graft__Tls__ServerName, value: "key-value-peers" }
           ports:
             - { name: http, containerPort: 8080 }
             - { name: raft, containerPort: 4101 }

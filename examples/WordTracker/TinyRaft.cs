@@ -9,18 +9,19 @@ internal static class TinyRaft
     internal static NodeOptions ReadOptions(Func<string, string?> variable)
     {
         string listen = Read("NODE_LISTEN_ADDR") ?? ":50051";
+
+        // An address without a host is advertised as loopback. Specify a host if nodes run on other machines.
+        NodeAddress advertised = Read("NODE_ADVERTISE_ADDR") is { } own
+            ? Address("NODE_ADVERTISE_ADDR", own, defaultHost: "127.0.0.1")
+            : Address("NODE_LISTEN_ADDR", listen, defaultHost: "127.0.0.1");
         var options = new NodeOptions
         {
             // Paths can be case-sensitive, so the value is not converted to lower case.
             DataDirectory = Read("RAFT_DATA_DIR") ?? "data",
-            Listen = Address("NODE_LISTEN_ADDR", listen, defaultHost: "0.0.0.0"),
+            Listen = Address("NODE_LISTEN_ADDR", listen, defaultHost: advertised.IsLoopback ? "127.0.0.1" : "0.0.0.0"),
 
-            // An address without a host is advertised as loopback. Specify a host if nodes run on other machines.
-            Advertised = Address(
-                "NODE_ADVERTISE_ADDR",
-                Read("NODE_ADVERTISE_ADDR") ?? listen,
-                defaultHost: "127.0.0.1"
-            ),
+            // With port 0, the system picks a port at startup, so let the node advertise the actual listen address.
+            Advertised = advertised.Port == 0 ? null : advertised,
             Found = IsTrue("RAFT_BOOTSTRAP"),
             JoinAs = IsTrue("RAFT_VOTER") ? MemberKind.Voter : MemberKind.Learner,
             ElectionTimeout = TimeSpan.FromMilliseconds(Number("RAFT_TIMEOUT_MS", 3000)),
@@ -35,8 +36,6 @@ internal static class TinyRaft
             options.Join.Add(Address("RAFT_JOIN", address, defaultHost: "127.0.0.1"));
         }
 
-        // With port 0, the system picks a port at startup, so let the node advertise the actual listen address.
-        options.Advertised = options.Advertised is { Port: 0 } ? null : options.Advertised;
         return options;
 
         string? Read(string name) => variable(name) is { Length: > 0 } text ? text : null;

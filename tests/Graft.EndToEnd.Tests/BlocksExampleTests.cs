@@ -130,7 +130,7 @@ public sealed class BlocksExampleTests(ITestOutputHelper output) : IAsyncDisposa
 
     private async Task StartAsync(int machine, CancellationToken cancellation)
     {
-        string[] join = machine == 0 ? [] : ["--Graft:Join:0", _nodes[0]];
+        string[] join = machine == 0 ? ["--Graft:Found=true"] : ["--Graft:Join:0", _nodes[0]];
         var process = ExampleProcess.Start(
             "Blocks",
             [

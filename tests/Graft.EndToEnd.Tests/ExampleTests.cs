@@ -59,7 +59,7 @@ public sealed class ExampleTests : IAsyncDisposable
     [Fact]
     public async Task The_key_value_store_supports_compare_and_set_and_reads_on_any_node()
     {
-        WebExample a = await StoreAsync("a");
+        WebExample a = await StoreAsync("a", "--Graft:Found=true");
         WebExample b = await StoreAsync("b", "--Graft:Join:0", a.Node);
         WebExample c = await StoreAsync("c", "--Graft:Join:0", a.Node);
         (string Name, string Value) isNew = ("If-None-Match", "*");

@@ -41,6 +41,15 @@ public sealed class HostTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_empty_directory_without_Found_creates_no_cluster_and_the_host_exits_with_1()
+    {
+        string said = await EndsAsync("Counter", 1, "--Graft:DataDirectory", _root);
+
+        Assert.Contains("set the Found option to true", said, StringComparison.Ordinal);
+        Assert.DoesNotContain("   at ", said, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_port_in_use_is_reported_and_the_host_exits_with_1()
     {
         using var holder = new TcpListener(IPAddress.Loopback, 0);
@@ -51,6 +60,7 @@ public sealed class HostTests : IAsyncDisposable
             1,
             "--Graft:DataDirectory",
             _root,
+            "--Graft:Found=true",
             "--Graft:Listen",
             $"{holder.LocalEndpoint}"
         );

@@ -33,7 +33,7 @@ public sealed class NativeAotTests : IAsyncDisposable
     {
         string program = Path.Join(Prepared.PathOf("aot"), OperatingSystem.IsWindows() ? $"{Project}.exe" : Project);
 
-        Node first = await StartAsync(program);
+        Node first = await StartAsync(program, "--Graft:Found=true");
         Node second = await StartAsync(program, $"--Graft:Join:0={first.Address}");
         Node third = await StartAsync(program, $"--Graft:Join:0={second.Address}");
 

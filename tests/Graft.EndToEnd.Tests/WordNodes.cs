@@ -47,7 +47,7 @@ internal sealed class WordNodes : IAsyncDisposable
 
     private async Task StartNodeAsync(int node, CancellationToken cancellation)
     {
-        string[] join = node == 1 ? [] : ["--Graft:Join:0", Addresses[0]];
+        string[] join = node == 1 ? ["--Graft:Found=true"] : ["--Graft:Join:0", Addresses[0]];
         var process = ExampleProcess.Start(
             "Words",
             [

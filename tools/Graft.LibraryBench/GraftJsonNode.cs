@@ -20,6 +20,7 @@ internal sealed class GraftJsonNode : ILibraryNode
         builder.Configuration.AddInMemoryCollection().AddEnvironmentVariables();
         builder.Configuration["Graft:DataDirectory"] = setup.Directory;
         builder.Configuration["Graft:Listen"] = NodeSetup.AddressOf(setup.Port);
+        builder.Configuration["Graft:Found"] = setup.Index == 0 ? "true" : "false";
         if (setup.Index > 0)
         {
             builder.Configuration["Graft:Join:0"] = NodeSetup.AddressOf(setup.Ports[0]);

@@ -102,6 +102,7 @@ public sealed class StartTests
     [Theory]
     [InlineData("GRAFT_REQUIRE_CERT", "start", "--cert", "node.pem", "--ca", "ca.pem")]
     [InlineData("GRAFT_ALLOW_ANONYMOUS", "start")]
+    [InlineData("GRAFT_ALLOW_NO_TLS", "start")]
     [InlineData("GRAFT_TLS", "status")]
     [InlineData("GRAFT_NO_INPUT", "status")]
     public async Task A_switch_that_is_not_understood_is_refused_and_not_taken_for_off(

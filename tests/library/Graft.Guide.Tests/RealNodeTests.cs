@@ -31,6 +31,7 @@ public sealed class RealNodeTests : IDisposable
         builder.Configuration.AddInMemoryCollection([
             new("Graft:DataDirectory", Options.DataDirectory),
             new("Graft:Listen", "127.0.0.1:0"),
+            new("Graft:Found", "true"),
         ]);
         builder.Services.AddGraft(builder.Configuration.GetSection("Graft"));
         Array.ForEach(ShardedStore.Groups, id => builder.Services.AddGraftGroup(id, _ => new Shard()));

@@ -48,7 +48,10 @@ public sealed class SerializerTests
         using CancellationTokenSource limit = HangLimit.Start();
         DirectoryInfo directory = Directory.CreateTempSubdirectory("graft-guide-");
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(settings: null);
-        builder.Configuration.AddInMemoryCollection([new("Graft:DataDirectory", directory.FullName)]);
+        builder.Configuration.AddInMemoryCollection([
+            new("Graft:DataDirectory", directory.FullName),
+            new("Graft:Found", "true"),
+        ]);
         Serializers.AddWarehouse(builder);
         using IHost host = builder.Build();
         await host.StartAsync(limit.Token);

@@ -27,6 +27,8 @@ public sealed class HostingTests
             DataDirectory = "data",
             Listen = listen,
             Advertised = advertised,
+            AllowAnonymousBeyondLoopback = true,
+            AllowNoTls = true,
         };
 
         ValidateOptionsResult result = new GraftOptionsValidator().Validate(null, options);
@@ -131,6 +133,12 @@ public sealed class HostingTests
         Assert.StartsWith("Join: ", invalid.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData("true", true)]
+    public void A_hosted_node_bootstraps_a_cluster_only_with_Found(string? found, bool expected) =>
+        Assert.Equal(expected, Bind(new() { ["DataDirectory"] = "data", ["Found"] = found }).ToNodeOptions().Found);
+
     /// <summary>Fails if a new option of <see cref="NodeOptions"/> is missing in <see cref="GraftSection"/>.</summary>
     [Fact]
     public void Each_option_of_a_node_is_set_by_the_section_or_by_ConfigureNode()
@@ -146,15 +154,15 @@ public sealed class HostingTests
         List<string> inCode = [];
         var usual = new NodeOptions();
 
-        // Peers and BootstrapExpect exclude Join, so PeersTests covers them.
-        string[] done = [.. section.Keys.Select(static key => key.Split(':')[0]), "Peers", "BootstrapExpect"];
+        // These exclude Join, so other tests cover them.
+        string[] done = [.. section.Keys.Select(static key => key.Split(':')[0]), "Found", "Peers", "BootstrapExpect"];
         foreach (
             PropertyInfo option in typeof(NodeOptions).GetProperties().Where(option => !done.Contains(option.Name))
         )
         {
             string? other = option.GetValue(usual) switch
             {
-                bool flag when option.Name != nameof(NodeOptions.Found) => $"{!flag}",
+                bool flag => $"{!flag}",
                 int or long or ulong =>
                     $"{Convert.ToInt64(option.GetValue(usual), CultureInfo.InvariantCulture) - 4096}",
                 TimeSpan time => $"{(time == TimeSpan.MaxValue ? TimeSpan.Zero : time) + TimeSpan.FromSeconds(1)}",
@@ -182,7 +190,7 @@ public sealed class HostingTests
         NodeOptions told = host.GetRequiredService<IOptions<GraftOptions>>().Value.ToNodeOptions();
 
         // Options that cannot be expressed as configuration strings. Add new options of that kind here.
-        Assert.Equal(["Found", "Groups", "JoinProgress", "OnAlarm", "Logger"], inCode);
+        Assert.Equal(["Groups", "JoinProgress", "OnAlarm", "Logger"], inCode);
         Assert.Equal([new GroupId(9)], told.Groups);
         Assert.Equal([NodeAddress.Parse("n3:3")], told.Join);
         Assert.Equal("node.pem", told.Tls?.CertificatePath);

@@ -239,11 +239,15 @@ public sealed partial class PeersTests
         {
             ["DataDirectory"] = "data",
             ["Listen"] = "0.0.0.0:4001",
+            ["SecretFile"] = "secret",
+            ["Tls:CertificatePath"] = "node.pem",
             ["SegmentBytes"] = "1048576",
             ["LogCacheBytes"] = "1048576",
             ["CommandBytesMax"] = "1024",
         };
-        Array.ForEach(settings, setting => values[setting.Key] = setting.Value);
+        Array.ForEach(settings, setting =>
+            values[setting.Key.Replace("__", ":", StringComparison.Ordinal)] = setting.Value
+        );
         var options = new GraftOptions();
         GraftSection.Bind(new ConfigurationBuilder().AddInMemoryCollection(values).Build(), options);
         return options.ToNodeOptions();

@@ -1,9 +1,10 @@
-using System.Collections.Concurrent;
 using System.Text.Json;
 using Graft.AspNetCore;
 using Graft.Client;
+using Graft.Consensus;
 using Graft.Network;
 using Graft.Network.Tests.Sockets;
+using Graft.Testing;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
@@ -32,6 +33,7 @@ public sealed class EmbeddedNodeTests : IDisposable
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
         builder.Configuration.AddInMemoryCollection([
             new("Graft:DataDirectory", Path.Join(_root, "data")),
+            new("Graft:Found", "true"),
             new("Graft:SecretFile", secret),
         ]);
         builder
@@ -56,30 +58,32 @@ public sealed class EmbeddedNodeTests : IDisposable
         await host.StopAsync(cancellation);
     }
 
-    /// <summary>
-    /// Without the warning, two instances that lack <c>Join</c> would silently run the same work twice.
-    /// </summary>
     [Fact]
-    public async Task Bootstrapping_logs_one_warning_that_explains_how_to_join()
+    public async Task The_first_node_restarts_without_Found_and_still_creates_new_groups()
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
-        var log = new Warnings();
-        List<string> addresses = [];
-        for (int start = 0; start < 2; start++)
+        var added = new GroupId(7);
+        foreach (bool isFirstStart in (bool[])[true, false])
         {
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
-            builder.Configuration.AddInMemoryCollection([new("Graft:DataDirectory", Path.Join(_root, "data"))]);
-            builder.Logging.AddProvider(log);
-            builder.Services.AddGraft<Counter, Add, long>(builder.Configuration.GetSection("Graft"));
+            builder.Configuration.AddInMemoryCollection([
+                new("Graft:DataDirectory", Path.Join(_root, "data")),
+                new("Graft:Found", isFirstStart ? "true" : null),
+            ]);
+            builder
+                .Services.AddGraft<Counter, Add, long>(builder.Configuration.GetSection("Graft"))
+                .Configure<GraftOptions>(graft =>
+                    graft.ConfigureNode = isFirstStart ? null : options => options.Groups.Add(added)
+                );
             using IHost host = builder.Build();
+
             await host.StartAsync(cancellation);
             GraftNode node = await host.Services.GetRequiredService<HostedNode>().StartedAsync(cancellation);
-            addresses.Add(node.Address.ToString());
+
+            Assert.Equal(isFirstStart ? NodeOrigin.Founded : NodeOrigin.Known, node.Origin);
+            await Poll.UntilAsync(() => isFirstStart || node.Group(added).Members.IncomingVoters.Length == 1);
             await host.StopAsync(cancellation);
         }
-
-        string warning = Assert.Single(log.Texts, static text => text.Contains("Graft:Join", StringComparison.Ordinal));
-        Assert.Contains($"Graft:Join:0={addresses[0]}.", warning, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -134,34 +138,6 @@ public sealed class EmbeddedNodeTests : IDisposable
     }
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
-
-    private sealed class Warnings : ILoggerProvider, ILogger
-    {
-        internal ConcurrentQueue<string> Texts { get; } = [];
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Warning;
-
-        public void Log<TState>(
-            LogLevel logLevel,
-            EventId eventId,
-            TState state,
-            Exception? exception,
-            Func<TState, Exception?, string> formatter
-        )
-        {
-            if (IsEnabled(logLevel))
-            {
-                Texts.Enqueue(formatter(state, exception));
-            }
-        }
-
-        public void Dispose() { }
-    }
 
     internal sealed record Add(long Amount, string By);
 

@@ -46,7 +46,12 @@ internal sealed class Machine(int number, string directory, MachineNetwork netwo
     internal required IReadOnlyList<string> Arguments { get; init; }
 
     /// <summary>Additional environment variables for all of the machine's processes.</summary>
-    internal Dictionary<string, string> Environment { get; } = new(StringComparer.Ordinal);
+    internal Dictionary<string, string> Environment { get; } =
+        new(StringComparer.Ordinal)
+        {
+            // A released build would reject the flag.
+            ["GRAFT_ALLOW_NO_TLS"] = "true",
+        };
 
     /// <summary>The graft command in this program's own directory.</summary>
     internal static IReadOnlyList<string> Graft { get; } =

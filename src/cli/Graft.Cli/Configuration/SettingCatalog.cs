@@ -332,10 +332,23 @@ internal static class SettingCatalog
 
     internal static readonly Setting AllowAnonymous = new(
         "allow-anonymous",
-        "GRAFT_ALLOW_ANONYMOUS",
+        PortProtection.AllowAnonymousVariable,
         "--allow-anonymous",
         "Let a node without a cluster secret accept connections from other machines. Anyone who can reach the "
             + "port then has full access"
+    )
+    {
+        Use = SettingUse.Nodes,
+        IsSwitch = true,
+        Default = "false",
+    };
+
+    internal static readonly Setting AllowNoTls = new(
+        "allow-no-tls",
+        PortProtection.AllowNoTlsVariable,
+        "--allow-no-tls",
+        "Let a node without a certificate accept connections from other machines. Passwords and all data then cross "
+            + "the network unencrypted"
     )
     {
         Use = SettingUse.Nodes,
@@ -559,6 +572,7 @@ internal static class SettingCatalog
         ElectionTimeout,
         LeaderPriority,
         AllowAnonymous,
+        AllowNoTls,
         AllowHost,
         DatabaseDomain,
         RqliteTyping,

@@ -64,6 +64,12 @@ internal static class StartVerb
             "Accept connections from other machines without authentication (no --secret-file). "
             + "Anyone who can reach the port has full access",
     };
+    private static readonly Option<bool> AllowNoTls = new("--allow-no-tls")
+    {
+        Description =
+            "Accept connections from other machines without TLS (no --cert). "
+            + "Passwords and all data cross the network unencrypted",
+    };
 
     private static readonly Option<string?> Machine = new("--fsm")
     {
@@ -167,6 +173,7 @@ internal static class StartVerb
             Name,
             Advertise,
             AllowAnonymous,
+            AllowNoTls,
             AllowFlags.Host,
             AllowFlags.Origin,
             RqliteTyping,
@@ -197,6 +204,7 @@ internal static class StartVerb
                 Name,
                 Advertise,
                 AllowAnonymous,
+                AllowNoTls,
                 AllowFlags.Host,
                 AllowFlags.DatabaseDomain,
                 AllowFlags.Origin,
@@ -282,6 +290,7 @@ internal static class StartVerb
         server.Found = bootstraps;
         server.Name = run.Text(Name, SettingCatalog.Name);
         server.AllowAnonymousBeyondLoopback = run.IsOn(AllowAnonymous, SettingCatalog.AllowAnonymous);
+        server.AllowNoTls = run.IsOn(AllowNoTls, SettingCatalog.AllowNoTls);
         server.SecretFile = run.SecretFile;
         server.Tls = ReadTls(run);
         server.JoinAs = RoleFlags.Read(typed);
@@ -466,22 +475,9 @@ internal static class StartVerb
             );
         }
 
-        if (!start.Listen.IsLoopback && start.SecretFile is null && !start.AllowAnonymousBeyondLoopback)
+        if (start.Protection != default)
         {
-            throw new FailureException(
-                new Failure(
-                    FailureCode.Usage,
-                    $"{start.Listen} is reachable from other machines, but authentication is off"
-                )
-                {
-                    Facts =
-                    [
-                        "use --secret-file FILE to require authentication",
-                        "or use --allow-anonymous to give full access to anyone who can reach the port",
-                    ],
-                    Hints = ["openssl rand -hex 32 > secret", $"graft {verb} {start.Listen} --secret-file secret"],
-                }
-            );
+            throw new FailureException(DescribeUnprotected(start.Listen, start.Protection));
         }
 
         RoleFlags.Validate(start);
@@ -504,6 +500,34 @@ internal static class StartVerb
         {
             ValidateBootstrapFlags(run, start);
         }
+    }
+
+    private static Failure DescribeUnprotected(NodeAddress listen, PortProtection port)
+    {
+        List<string> facts = [];
+        if (port.LacksAuthentication)
+        {
+            facts.Add("use --secret-file FILE to require authentication");
+            facts.Add("or use --allow-anonymous to give full access to anyone who can reach the port");
+        }
+
+        if (port.LacksTls)
+        {
+            facts.Add("use --cert, --key and --ca to encrypt all connections");
+            facts.Add($"or on a trusted network, use --allow-no-tls or set {SettingCatalog.AllowNoTls.Variable}=true");
+        }
+
+        (string off, string flags) = port switch
+        {
+            { LacksTls: false } => ("authentication is", "--secret"),
+            { LacksAuthentication: false } => ("TLS is", $"--cert {(listen.IsAny ? "HOST" : listen.Host)}"),
+            _ => ("authentication and TLS are", $"--secret --cert {(listen.IsAny ? "HOST" : listen.Host)}"),
+        };
+        return new Failure(FailureCode.Usage, $"{listen} is reachable from other machines, but {off} off")
+        {
+            Facts = [.. facts],
+            Hints = [$"graft init {flags}", "graft help security"],
+        };
     }
 
     // Only checked for new nodes, because these flags have no effect on a node that already has data.
@@ -556,8 +580,7 @@ internal static class StartVerb
             : run.Tls is { } tls ? tls with { RequiresClientCertificate = isRequired, AllowsPlain = allowsPlain }
             : allowsPlain
                 ? throw Failure.Usage(
-                    "--allow-plain requires --cert: without a certificate, TLS is off and all connections are "
-                        + "already plaintext",
+                    "--allow-plain requires --cert: to run a node without a certificate, use --allow-no-tls",
                     "graft start --cert node.pem --ca ca.pem --allow-plain"
                 )
             : null;

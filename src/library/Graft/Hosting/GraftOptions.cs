@@ -7,9 +7,7 @@ namespace Graft;
 /// </summary>
 /// <remarks>
 /// The section can set every string, numeric, time span and Boolean option of <see cref="NodeOptions"/>, including
-/// those that have no property here. The exception is <see cref="NodeOptions.Found"/>, which is true if
-/// <see cref="Join"/> and <see cref="Peers"/> are empty. Use <see cref="ConfigureNode"/> for options that the section
-/// cannot set.
+/// those that have no property here. Use <see cref="ConfigureNode"/> for options that the section cannot set.
 /// </remarks>
 public sealed class GraftOptions
 {
@@ -22,7 +20,8 @@ public sealed class GraftOptions
 
     /// <summary>
     /// Gets or sets the address to listen on, as <c>host:port</c>. Port 0 selects any free port. By default, the node
-    /// is reachable only from the local machine.
+    /// is reachable only from the local machine. An address other than loopback requires <see cref="SecretFile"/> or
+    /// <see cref="AllowAnonymousBeyondLoopback"/>, and <see cref="Tls"/> or <see cref="AllowNoTls"/>.
     /// </summary>
     public string Listen { get; set; } = new NodeOptions().Listen.ToString();
 
@@ -54,6 +53,27 @@ public sealed class GraftOptions
         set => Node.Tls = value;
     }
 
+    /// <inheritdoc cref="NodeOptions.AllowAnonymousBeyondLoopback"/>
+    public bool AllowAnonymousBeyondLoopback
+    {
+        get => Node.AllowAnonymousBeyondLoopback;
+        set => Node.AllowAnonymousBeyondLoopback = value;
+    }
+
+    /// <inheritdoc cref="NodeOptions.AllowNoTls"/>
+    public bool AllowNoTls
+    {
+        get => Node.AllowNoTls;
+        set => Node.AllowNoTls = value;
+    }
+
+    /// <inheritdoc cref="NodeOptions.Found"/>
+    public bool Found
+    {
+        get => Node.Found;
+        set => Node.Found = value;
+    }
+
     /// <inheritdoc cref="NodeOptions.Peers"/>
     public IList<string> Peers { get; } = [];
 
@@ -65,8 +85,8 @@ public sealed class GraftOptions
     }
 
     /// <summary>
-    /// Gets the addresses of nodes in the cluster to join, each as <c>host:port</c>. If this list and
-    /// <see cref="Peers"/> are empty, a node with an empty data directory bootstraps a new cluster.
+    /// Gets the addresses of nodes in the cluster to join, each as <c>host:port</c>. A node with an empty data
+    /// directory requires this list, <see cref="Peers"/> or <see cref="Found"/>.
     /// </summary>
     public IList<string> Join { get; } = [];
 
@@ -175,7 +195,6 @@ public sealed class GraftOptions
         NodeOptions options = Node.Copy();
         options.Listen = Parse(Listen, nameof(Listen)) ?? default;
         options.Advertised = Advertised is null ? null : Parse(Advertised, nameof(Advertised));
-        options.Found = Join.Count == 0 && Peers.Count == 0;
         foreach (string address in Join)
         {
             if (Parse(address, nameof(Join)) is { } parsed)

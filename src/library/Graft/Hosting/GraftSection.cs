@@ -7,18 +7,22 @@ namespace Graft;
 /// <summary>Binds a configuration section to <see cref="GraftOptions"/>.</summary>
 /// <remarks>
 /// The binding uses no reflection, and so works the same in trimmed and Native AOT applications. There the framework's
-/// binder silently skips properties whose metadata was removed, and a node without <c>Join</c> would bootstrap a
-/// separate cluster. Add each new option to this class; <c>HostingTests</c> fails if one is missing.
+/// binder silently skips properties whose metadata was removed. Add each new option to this class;
+/// <c>HostingTests</c> fails if one is missing.
 /// </remarks>
 internal static class GraftSection
 {
-    // NodeOptions.Found is not configurable: it is true if and only if Join and Peers are empty.
     private static readonly Option[] Options =
     [
         Text(nameof(NodeOptions.DataDirectory), static (options, value) => options.Node.DataDirectory = value),
         Text(nameof(NodeOptions.Name), static (options, value) => options.Node.Name = value),
         Number(nameof(NodeOptions.ClientConnectionsMax), static (node, value) => node.ClientConnectionsMax = value),
         Text(nameof(NodeOptions.SecretFile), static (options, value) => options.Node.SecretFile = value),
+        Flag(nameof(NodeOptions.AllowAnonymousBeyondLoopback), static (node, value) =>
+            node.AllowAnonymousBeyondLoopback = value
+        ),
+        Flag(nameof(NodeOptions.AllowNoTls), static (node, value) => node.AllowNoTls = value),
+        Flag(nameof(NodeOptions.Found), static (node, value) => node.Found = value),
         Flag(nameof(NodeOptions.ForceNew), static (node, value) => node.ForceNew = value),
         Value(nameof(NodeOptions.JoinAs), ReadMemberKind, static (node, value) => node.JoinAs = value),
         Flag(nameof(NodeOptions.LeaveOnStop), static (node, value) => node.LeaveOnStop = value),
@@ -82,8 +86,7 @@ internal static class GraftSection
         }
     }
 
-    // An element without a value becomes an invalid address. Skipping such elements could leave Join empty, and the
-    // node would bootstrap a new cluster.
+    // An element without a value becomes an invalid address, so that the mistake is reported.
     private static void BindJoin(GraftOptions options, IConfigurationSection list)
     {
         foreach (IConfigurationSection element in list.GetChildren())

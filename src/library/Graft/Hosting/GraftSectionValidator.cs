@@ -7,7 +7,7 @@ namespace Graft;
 
 /// <summary>
 /// Detects configuration mistakes that the binder would silently ignore. For example, a node with a misspelled
-/// <c>Join</c> would bootstrap a second cluster.
+/// <c>SecretFile</c> would accept any local client.
 /// </summary>
 internal sealed class GraftSectionValidator(IConfiguration section) : IValidateOptions<GraftOptions>
 {

@@ -116,16 +116,6 @@ internal sealed partial class GraftService(
             );
             _node = node;
             Log.Started(logger, node.Id, node.Cluster, Describe(node.Origin), node.Address.ToString());
-            if (node.Origin == NodeOrigin.Founded && nodeOptions.Peers.Count == 0)
-            {
-                Log.Founded(
-                    logger,
-                    node.Cluster,
-                    node.Address.ToString(),
-                    Path.GetFullPath(nodeOptions.DataDirectory ?? "")
-                );
-            }
-
             hosted.Node = node;
             _watch = WatchAsync(node);
             _watchRemoved = WatchRemovedAsync(node, nodeOptions);
@@ -293,21 +283,5 @@ internal sealed partial class GraftService(
             "The node was stopped before startup completed. Any unfinished work resumes at the next start."
         )]
         internal static partial void StoppedEarly(ILogger logger);
-
-        [LoggerMessage(
-            1014,
-            LogLevel.Warning,
-            "This node bootstrapped cluster {Cluster} and is the only member. To add other instances, start them "
-                + "with the setting Graft:Join:0={Address}. If this node was meant to join an existing cluster, "
-                + "there are now two separate clusters, and both run every leader task and scheduled job. In that "
-                + "case, stop this node, delete {Directory}, and restart the node with Graft:Join:0 set to the "
-                + "address of an existing member."
-        )]
-        internal static partial void Founded(
-            ILogger logger,
-            Consensus.ClusterId cluster,
-            string address,
-            string directory
-        );
     }
 }

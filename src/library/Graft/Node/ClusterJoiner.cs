@@ -58,7 +58,7 @@ internal sealed class ClusterJoiner(
                     .Select(group => requests.CreateAtBootstrapAsync(group, own, timeout, cancellation))
             );
         }
-        else if (own is not null && (options.HasSeeds || options.Found))
+        else if (own is not null && (options.HasSeeds || options.IsFirstNode))
         {
             bool isJoining = options.HasSeeds && (isNewNode || own.View.Membership.Members.IsEmpty);
             Origin = isJoining ? NodeOrigin.Joined : NodeOrigin.Known;

@@ -21,7 +21,7 @@ internal sealed partial class DeclaredGroups(NodeRuntime runtime, Endpoint endpo
 
     /// <summary>Whether this node creates its <see cref="NodeOptions.Groups"/>, rather than only join them.</summary>
     /// <remarks>Among peers, no node is designated to create groups. Creating one is idempotent.</remarks>
-    internal bool CreatesConfigured => options.Found || options.Peers.Count > 0;
+    internal bool CreatesConfigured => options.IsFirstNode || options.Peers.Count > 0;
 
     /// <summary>Why readiness must wait, or null. It waits only for the first attempt to create each group.</summary>
     internal string? Pending =>

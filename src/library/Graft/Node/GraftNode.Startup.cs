@@ -10,6 +10,9 @@ namespace Graft;
 /// <content>Starts a node.</content>
 public sealed partial class GraftNode
 {
+    /// <summary>Whether the node was started with a secret or another guard.</summary>
+    internal bool HasGuard => _network.Guard is not null;
+
     /// <summary>
     /// Starts a node that uses the real disk, clock and network. Completes once the node is listening and, if
     /// configured to, has joined the cluster, which with <see cref="NodeOptions.Peers"/> includes waiting for the other
@@ -27,8 +30,9 @@ public sealed partial class GraftNode
     /// </param>
     /// <param name="cancellation">Cancels the start.</param>
     /// <exception cref="ArgumentException">
-    /// An option is out of range (the message says which), or the directory is empty and the options specify neither
-    /// bootstrapping nor joining.
+    /// An option is out of range (the message says which); an address other than loopback lacks a secret or TLS, and
+    /// the options don't allow that; or the directory is empty and the options specify neither bootstrapping nor
+    /// joining.
     /// </exception>
     /// <exception cref="StorageRefusedException">
     /// The directory belongs to another node, was written by a newer version, or is in use.
@@ -114,7 +118,8 @@ public sealed partial class GraftNode
     /// <param name="options">The node's options.</param>
     /// <param name="seams">
     /// The node's disk, clocks, network and random seed. <see cref="NodeOptions.DataDirectory"/>,
-    /// <see cref="NodeOptions.SecretFile"/> and <see cref="NodeOptions.Tls"/> are ignored.
+    /// <see cref="NodeOptions.SecretFile"/> and <see cref="NodeOptions.Tls"/> are ignored. With a
+    /// <see cref="SocketNetwork"/>, the guard and the network's certificate take the place of the last two.
     /// </param>
     /// <param name="machines">
     /// A factory that returns a group's state machine, or null if this application has no such group. Called at
@@ -133,7 +138,12 @@ public sealed partial class GraftNode
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(seams);
         ArgumentNullException.ThrowIfNull(machines);
-        options.Validate(hasDisk: true);
+        options.ValidateWith(
+            hasDisk: true,
+            seams.Network is SocketNetwork sockets
+                ? PortProtection.Check(options, seams.Guard is not null, sockets.CertificateExpires is not null)
+                : default
+        );
 
         // Start on the node's scheduling context, because the node's loops continue on the context that they started
         // on. On the caller's context, they could end up waiting for a UI thread to become idle.

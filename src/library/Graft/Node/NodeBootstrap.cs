@@ -27,9 +27,10 @@ internal static class NodeBootstrap
         if (options.Join.Count == 0)
         {
             throw new ArgumentException(
-                "The data directory is empty. Set the Found option to bootstrap a new cluster, set the Join "
-                    + "option to the addresses of an existing cluster, or set the Peers option to those of all nodes.",
-                nameof(options)
+                "The data directory is empty. To bootstrap a new cluster, set the Found option to true on this node "
+                    + "only. Otherwise, set Join to the addresses of an existing cluster, or Peers to those of all "
+                    + "nodes.",
+                paramName: null
             );
         }
 

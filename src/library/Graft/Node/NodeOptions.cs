@@ -22,7 +22,8 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets the address to listen on. Port 0 selects any free port. With the default, 127.0.0.1, the node is
-    /// reachable only from the local machine.
+    /// reachable only from the local machine. An address other than loopback requires <see cref="SecretFile"/> or
+    /// <see cref="AllowAnonymousBeyondLoopback"/>, and <see cref="Tls"/> or <see cref="AllowNoTls"/>.
     /// </summary>
     public NodeAddress Listen { get; set; } = new("127.0.0.1", 0);
 
@@ -57,8 +58,8 @@ public sealed class NodeOptions
 
     /// <summary>
     /// Gets or sets the path of a file with the cluster secret, which must be the same on every node and at least 32
-    /// random characters long. If set, only nodes and clients that have the secret can connect. Set this if the node is
-    /// reachable from other machines. The file is read at startup.
+    /// random characters long. If set, only nodes and clients that have the secret can connect. The file is read at
+    /// startup.
     /// </summary>
     /// <remarks>
     /// To rotate the secret, list several secrets in the file, one per line. The node accepts any of the listed
@@ -72,6 +73,21 @@ public sealed class NodeOptions
     /// <c>Tls:AuthorityPath</c> and so on.
     /// </remarks>
     public TlsOptions? Tls { get; set; }
+
+    /// <summary>
+    /// Gets or sets whether a node without a <see cref="SecretFile"/> may listen on an address other than loopback.
+    /// Anyone who can reach the port then has full access. The default is true if the environment variable
+    /// <c>GRAFT_ALLOW_ANONYMOUS</c> is <c>true</c> or <c>1</c>.
+    /// </summary>
+    public bool AllowAnonymousBeyondLoopback { get; set; } =
+        PortProtection.IsOptedOut(PortProtection.AllowAnonymousVariable);
+
+    /// <summary>
+    /// Gets or sets whether a node without <see cref="Tls"/> may listen on an address other than loopback. All data
+    /// then crosses the network unencrypted. Has no effect on a node with TLS. The default is true if the environment
+    /// variable <c>GRAFT_ALLOW_NO_TLS</c> is <c>true</c> or <c>1</c>.
+    /// </summary>
+    public bool AllowNoTls { get; set; } = PortProtection.IsOptedOut(PortProtection.AllowNoTlsVariable);
 
     /// <summary>
     /// Gets or sets whether to bootstrap a new cluster, with this node as its only member, if the data directory is
@@ -133,6 +149,15 @@ public sealed class NodeOptions
 
     /// <summary>Whether the node has addresses at which to look for the cluster.</summary>
     internal bool HasSeeds => Join.Count > 0 || Peers.Count > 0;
+
+    /// <summary>
+    /// Whether this is the node that bootstraps the cluster, or did so earlier. A hosted node with data needs no
+    /// <see cref="Found"/>, and is recognized by having no seeds.
+    /// </summary>
+    internal bool IsFirstNode => Found || (HostedGroups is not null && !HasSeeds);
+
+    /// <summary>What the port lacks, if the node uses <see cref="SecretFile"/> and <see cref="Tls"/>.</summary>
+    internal PortProtection Protection => PortProtection.Check(this, SecretFile is not null, Tls is not null);
 
     /// <summary>Whether <c>graft backup</c> copies a database over HTTP, instead of the groups' snapshots.</summary>
     internal bool HasDatabaseBackup { get; set; }
@@ -338,12 +363,16 @@ public sealed class NodeOptions
 
     /// <summary>Validates the options, as starting a node does.</summary>
     /// <param name="hasDisk">
-    /// Whether <see cref="NodeSeams.Disk"/> is supplied, in which case <see cref="DataDirectory"/> is not required.
+    /// Whether <see cref="NodeSeams"/> are supplied, in which case <see cref="DataDirectory"/>,
+    /// <see cref="SecretFile"/> and <see cref="Tls"/> are not required.
     /// </param>
     /// <exception cref="ArgumentException">
     /// A value is out of range, or two options conflict. The message lists all problems.
     /// </exception>
-    public void Validate(bool hasDisk = false)
+    public void Validate(bool hasDisk = false) => ValidateWith(hasDisk, hasDisk ? default : Protection);
+
+    /// <summary>Validates the options of a node whose port has the given protection.</summary>
+    internal void ValidateWith(bool hasDisk, PortProtection protection)
     {
         List<string> errors = [];
         Require(
@@ -434,6 +463,11 @@ public sealed class NodeOptions
             "BootstrapExpect must be set to the number of nodes if Peers has only one address, because a DNS name "
                 + "may stand for several nodes."
         );
+        if (protection.Describe(Listen) is { } unprotected)
+        {
+            errors.Add(unprotected);
+        }
+
         if (errors.Count > 0)
         {
             throw new ArgumentException(string.Join(" ", errors), paramName: null);

@@ -282,14 +282,6 @@ public sealed partial class GraftServer : IAsyncDisposable
         Address = _options.Advertised ?? listens;
         NodeOptions node = _options.ToNodeOptions(listens);
         node.ClientConnectionsMax = OpenFiles.Share(node.ClientConnectionsMax, part: 8);
-        if (_secrets is not null && _options.Tls is null && !_options.Listen.IsLoopback)
-        {
-            Warn(
-                $"{listens} is reachable from other machines, but TLS is disabled. "
-                    + "Passwords and tokens in HTTP requests, and all data, are sent unencrypted."
-            );
-        }
-
         if (
             !OperatingSystem.IsWindows()
             && _options.Tls?.KeyPath is { } key

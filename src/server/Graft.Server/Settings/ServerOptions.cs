@@ -33,7 +33,7 @@ public sealed class ServerOptions
     /// <summary>The address to listen on, for both clients and other nodes. Port 0 picks any free port.</summary>
     /// <remarks>
     /// An address reachable from other machines requires <see cref="SecretFile"/> or
-    /// <see cref="AllowAnonymousBeyondLoopback"/>.
+    /// <see cref="AllowAnonymousBeyondLoopback"/>, and <see cref="Tls"/> or <see cref="AllowNoTls"/>.
     /// </remarks>
     public NodeAddress Listen
     {
@@ -105,7 +105,11 @@ public sealed class ServerOptions
     /// <see cref="TlsOptions.AllowsPlain"/>, plaintext connections are accepted too, so that you can enable TLS in a
     /// running cluster.
     /// </remarks>
-    public TlsOptions? Tls { get; set; }
+    public TlsOptions? Tls
+    {
+        get => _node.Tls;
+        set => _node.Tls = value;
+    }
 
     /// <summary>
     /// The path of a file with the cluster secret, which must be at least 32 random characters and the same on every
@@ -116,13 +120,25 @@ public sealed class ServerOptions
     /// The node reloads the file when it changes. To rotate the secret, list several secrets in the file, one per line
     /// (docs/operations/security.md).
     /// </remarks>
-    public string? SecretFile { get; set; }
+    public string? SecretFile
+    {
+        get => _node.SecretFile;
+        set => _node.SecretFile = value;
+    }
 
-    /// <summary>
-    /// Whether to accept connections from other machines without a <see cref="SecretFile"/>. Any client that can reach
-    /// the port then has full access, so use this only on a trusted network.
-    /// </summary>
-    public bool AllowAnonymousBeyondLoopback { get; set; }
+    /// <inheritdoc cref="NodeOptions.AllowAnonymousBeyondLoopback"/>
+    public bool AllowAnonymousBeyondLoopback
+    {
+        get => _node.AllowAnonymousBeyondLoopback;
+        set => _node.AllowAnonymousBeyondLoopback = value;
+    }
+
+    /// <inheritdoc cref="NodeOptions.AllowNoTls"/>
+    public bool AllowNoTls
+    {
+        get => _node.AllowNoTls;
+        set => _node.AllowNoTls = value;
+    }
 
     /// <summary>
     /// The host names, without a port, that HTTP requests may use in addition to those of <see cref="Listen"/> and
@@ -333,6 +349,9 @@ public sealed class ServerOptions
 
     internal ArchiveSettings ArchiveSettings => new(Archive, ArchiveKeyFile, ArchiveRetention, DataDirectory);
 
+    /// <inheritdoc cref="NodeOptions.Protection"/>
+    internal PortProtection Protection => _node.Protection;
+
     /// <summary>The operator's budget, which the host may have reduced to <see cref="MemoryBytes"/>.</summary>
     internal long? RequestedMemoryBytes { get; set; }
 
@@ -440,24 +459,13 @@ public sealed class ServerOptions
 
         try
         {
-            node.Validate(hasDisk);
+            node.ValidateWith(hasDisk, Protection);
         }
         catch (ArgumentException invalid)
         {
             errors.Add(invalid.Message);
         }
 
-        Require(
-            Listen.IsLoopback || SecretFile is not null || AllowAnonymousBeyondLoopback,
-            $"Listen ({Listen}) is reachable from other machines, but authentication is off, so any client would "
-                + "have full access. Set SecretFile to require authentication, listen on 127.0.0.1, or set "
-                + "AllowAnonymousBeyondLoopback if the network is trusted."
-        );
-        Require(
-            Tls is not { AllowsPlain: true, RequiresClientCertificate: true },
-            "Tls: AllowsPlain and RequiresClientCertificate can't both be set, because a client that connects "
-                + "without TLS presents no certificate."
-        );
         Require(
             MemoryBytes is null or >= MemoryShares.TotalMin,
             $"MemoryBytes ({MemoryBytes}) must be at least {MemoryShares.TotalMin >> 20} MiB."

@@ -45,6 +45,18 @@ public sealed class NextStartCheckTests : IDisposable
     }
 
     [Fact]
+    public void A_node_that_would_lack_TLS_beyond_loopback_is_reported_before_the_restart()
+    {
+        const string Common = "listen: node.example:1\nallow-anonymous: true\n";
+        NextStartCheck check = Start($"{Common}allow-no-tls: true", "--data", _root);
+        Assert.Null(FindProblem(check));
+
+        Write("graft.yml", Common);
+
+        Assert.Contains("but TLS is off", FindProblem(check), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_removed_archive_key_is_reported_before_the_restart()
     {
         string common = $"listen: 127.0.0.1:0\narchive: {_root}\n";

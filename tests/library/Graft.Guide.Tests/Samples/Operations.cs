@@ -14,6 +14,12 @@ static class Operations
             Listen = NodeAddress.Parse("0.0.0.0:4101"),
             Peers = { new("app1", 4101), new("app2", 4101), new("app3", 4101) },
             SecretFile = "/etc/app/secret",
+            Tls = new()
+            {
+                CertificatePath = "node.pem",
+                KeyPath = "node-key.pem",
+                AuthorityPath = "ca.pem",
+            },
         };
         await using GraftNode node = await GraftNode.StartAsync(options, () => new Shard());
     }

@@ -9,7 +9,7 @@ namespace Graft.Server.Tests;
 public sealed class GraftServerTests
 {
     [Fact]
-    public async Task Anonymous_access_beyond_loopback_must_be_enabled_explicitly()
+    public async Task Anonymous_and_plaintext_access_beyond_loopback_must_be_enabled_explicitly()
     {
         ArgumentException refused = await Assert.ThrowsAsync<ArgumentException>(() =>
             TestServer.StartAsync(static options =>
@@ -19,6 +19,7 @@ public sealed class GraftServerTests
             })
         );
         Assert.Contains("AllowAnonymousBeyondLoopback", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("AllowNoTls", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -75,6 +76,10 @@ public sealed class GraftServerTests
             DataDirectory = "d",
             Advertised = new NodeAddress("a", 1),
             Name = "n",
+            SecretFile = "secret",
+            Tls = new TlsOptions(),
+            AllowAnonymousBeyondLoopback = true,
+            AllowNoTls = true,
             Found = true,
             JoinAs = MemberKind.Learner,
             DefaultTimeout = TimeSpan.FromSeconds(1),
@@ -94,13 +99,6 @@ public sealed class GraftServerTests
                 .Where(static option => typeof(ServerOptions).GetProperty(option.Name) is not null)
         )
         {
-            if (both.Name is nameof(NodeOptions.SecretFile) or nameof(NodeOptions.Tls))
-            {
-                // The node and HTTP share one port, where the server itself handles authentication and TLS.
-                Assert.Null(both.GetValue(node));
-                continue;
-            }
-
             PropertyInfo ours = typeof(ServerOptions).GetProperty(both.Name)!;
             Assert.Equal(ours.GetValue(options), both.GetValue(node));
             Assert.NotEqual(ours.GetValue(usual), both.GetValue(node));

@@ -442,6 +442,7 @@ public sealed class LoginTests : IAsyncLifetime
                 new NodeAddress("127.0.0.1", 4001),
                 _cluster.SecretFile
             );
+            options.AllowNoTls = true;
             options.ConfigureNode += static node => node.ForceNew = true;
         });
     }
