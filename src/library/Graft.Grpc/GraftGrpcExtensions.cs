@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -29,6 +30,7 @@ public static class GraftGrpcExtensions
         services.TryAddSingleton<GroupService>();
         services.TryAddSingleton<MembersService>();
         services.TryAddSingleton<HealthService>();
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, AuthorizationCheck>());
         services
             .AddGrpc()
             .AddServiceOptions<GroupService>(static options =>
@@ -46,10 +48,10 @@ public static class GraftGrpcExtensions
     /// along with health checking and reflection.
     /// </summary>
     /// <remarks>
-    /// Anyone who can reach the address can read and write all data unless you call <c>RequireAuthorization</c> on the
-    /// result. <see cref="NodeOptions.SecretFile"/> protects only the node's own port. Health checking stays open,
-    /// because probes have no credentials. If the application maps its own health or reflection service, that one takes
-    /// precedence.
+    /// The web server's authorization protects the service. If the node has a <see cref="NodeOptions.SecretFile"/>, the
+    /// web server starts only if you call <c>RequireAuthorization</c> or <c>AllowAnonymous</c> on the result, or set a
+    /// fallback policy. Health checking stays open, because probes have no credentials. If the application maps its own
+    /// health or reflection service, that one takes precedence.
     /// </remarks>
     /// <param name="endpoints">The web application.</param>
     /// <returns>
@@ -66,14 +68,17 @@ public static class GraftGrpcExtensions
         endpoints.MapGrpcService<HealthService>().Add(Yield);
         IEndpointConventionBuilder reflection = endpoints.MapGrpcReflectionService();
         reflection.Add(Yield);
-        return new JointConventions([endpoints.MapGrpcService<GroupService>(), reflection]);
+        return new JointConventions([
+            AuthorizationCheck.Include(endpoints.MapGrpcService<GroupService>(), nameof(MapGraftGrpc)),
+            reflection,
+        ]);
     }
 
     /// <summary>
     /// Maps the <c>graft.v1.Members</c> service, which lets operators list and change members and transfer leadership.
     /// </summary>
     /// <remarks>
-    /// Anyone who can reach the address can remove nodes unless you call <c>RequireAuthorization</c> on the result.
+    /// Like <see cref="MapGraftGrpc"/>, this requires authorization or <c>AllowAnonymous</c> if the node has a secret.
     /// </remarks>
     /// <param name="endpoints">The web application.</param>
     /// <returns>A builder for conventions such as <c>RequireAuthorization</c>.</returns>
@@ -84,7 +89,7 @@ public static class GraftGrpcExtensions
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         CheckNode(endpoints);
-        return endpoints.MapGrpcService<MembersService>();
+        return AuthorizationCheck.Include(endpoints.MapGrpcService<MembersService>(), nameof(MapGraftGrpcMembers));
     }
 
     /// <summary>Registers a singleton <see cref="GraftGrpcClient"/> for calling a cluster from outside.</summary>
