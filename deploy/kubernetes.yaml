@@ -1,8 +1,9 @@
 # A three-node cluster with one volume per node. First create the cluster secret:
 #   kubectl create secret generic graft --from-literal=secret="$(openssl rand -hex 32)"
+# Create the secret graft-tls with tls.crt, tls.key and ca.crt, as docs/operations/kubernetes.md shows.
 # Then replace graft:0.7.0 with your image (./package image builds one).
-# To enable TLS, which you need on a shared network, uncomment the lines marked #tls:
-#   sed 's/#tls //' deploy/kubernetes.yaml | kubectl apply -f -
+# To run without TLS on a trusted network:
+#   sed '/#tls$/d; s/#no-tls //' deploy/kubernetes.yaml | kubectl apply -f -
 # After 'kubectl apply', the nodes wait for a cluster. Bootstrap the cluster once:
 #   kubectl exec graft-0 -- graft bootstrap --timeout 10m
 # docs/operations/kubernetes.md covers scaling, volume replacement, recovery and upgrades.
@@ -100,9 +101,10 @@ spec:
             - { name: GRAFT_SECRET_FILE, value: /secret/secret }
             # Kubernetes keeps routing clients to the pod for a moment after it begins to terminate.
             - { name: GRAFT_STOP_DELAY, value: 5s }
-            #tls - { name: GRAFT_CA, value: /tls/ca.crt }
-            #tls - { name: GRAFT_CERT, value: /tls/tls.crt }
-            #tls - { name: GRAFT_KEY, value: /tls/tls.key }
+            - { name: GRAFT_CA, value: /tls/ca.crt } #tls
+            - { name: GRAFT_CERT, value: /tls/tls.crt } #tls
+            - { name: GRAFT_KEY, value: /tls/tls.key } #tls
+            #no-tls - { name: GRAFT_ALLOW_NO_TLS, value: "true" }
           ports:
             - { name: graft, containerPort: 8080 }
           # Kubernetes replaces a pod even while one with a lower ordinal is down. This hook keeps the node running
@@ -129,7 +131,7 @@ spec:
             httpGet:
               path: /livez
               port: graft
-              #tls scheme: HTTPS
+              scheme: HTTPS #tls
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -137,7 +139,7 @@ spec:
             httpGet:
               path: /readyz
               port: graft
-              #tls scheme: HTTPS
+              scheme: HTTPS #tls
             periodSeconds: 5
             timeoutSeconds: 5
           securityContext:
@@ -150,13 +152,13 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secret, mountPath: /secret, readOnly: true }
-            #tls - { name: tls, mountPath: /tls, readOnly: true }
+            - { name: tls, mountPath: /tls, readOnly: true } #tls
             - { name: tmp, mountPath: /tmp }
       volumes:
         - name: secret
           secret: { secretName: graft, defaultMode: 0440 }
-        #tls - name: tls
-        #tls   secret: { secretName: graft-tls, defaultMode: 0440 }
+        - name: tls #tls
+          secret: { secretName: graft-tls, defaultMode: 0440 } #tls
         - name: tmp
           emptyDir: {}
   volumeClaimTemplates:

@@ -5,9 +5,11 @@ image: graft:0.7.0
 #   kubectl create secret generic graft --from-literal=secret="$(openssl rand -hex 32)"
 secretName: graft
 
-# A Secret with tls.crt, tls.key and ca.crt, as cert-manager creates it. Leave empty to disable TLS. The certificate
-# must cover all node and service names (docs/operations/kubernetes.md).
+# A Secret with tls.crt, tls.key and ca.crt, as cert-manager creates it. The certificate must cover all node and
+# service names (docs/operations/kubernetes.md). Required unless allowNoTls is true.
 tlsSecretName: ""
+# Whether the nodes may run without tlsSecretName. Passwords and all data then cross the network unencrypted.
+allowNoTls: false
 
 # Use an odd number. Before you scale down, remove the nodes from the cluster (docs/operations/kubernetes.md).
 replicas: 3
@@ -44,6 +46,10 @@ serviceAccount:
   name: ""
   # Such as eks.amazonaws.com/role-arn or azure.workload.identity/client-id.
   annotations: {}
+
+# Additional labels for the nodes' pods. With an existing service account, Azure's workload identity requires
+# azure.workload.identity/use: "true".
+podLabels: {}
 
 # A PodMonitor for the Prometheus Operator (docs/operations/monitoring.md).
 podMonitor:

@@ -15,12 +15,16 @@ public sealed class ChartTests : IDisposable
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
-    [InlineData("", "#tls ")]
-    [InlineData("tlsSecretName: graft-tls", "")]
-    [InlineData("{ archive: null, serviceAccount: null, restartWaitSeconds: null, extraArgs: null }", "#tls ")]
-    public async Task The_chart_passes_lint_and_an_upgrade_matches_the_manifests(string values, string tlsPrefix)
+    [InlineData("allowNoTls: true", false)]
+    [InlineData("{ tlsSecretName: graft-tls, allowNoTls: false }", true)]
+    [InlineData("{ tlsSecretName: graft-tls, allowNoTls: true }", true)]
+    [InlineData(
+        "{ archive: null, serviceAccount: null, restartWaitSeconds: null, extraArgs: null, podLabels: null }",
+        false
+    )]
+    public async Task The_chart_passes_lint_and_an_upgrade_matches_the_manifests(string values, bool hasTls)
     {
-        string manifests = Read("deploy/kubernetes.yaml").Replace("#tls ", tlsPrefix, StringComparison.Ordinal);
+        string manifests = Pods.ReadManifests(hasTls);
 
         (int code, string output, string error) = await Helm.RunAsync(values, "lint", "--strict");
         string rendered = await Helm.RenderAsync(values, "--is-upgrade");
@@ -107,16 +111,16 @@ public sealed class ChartTests : IDisposable
         Assert.Equal(account.Name, Assert.Single(Parse<V1StatefulSet>(rendered)).Spec.Template.Spec.ServiceAccountName);
     }
 
-    [Fact]
-    public async Task An_Azure_workload_identity_labels_the_pods()
+    [Theory]
+    [InlineData("serviceAccount: { create: true, annotations: { azure.workload.identity/client-id: id } }")]
+    [InlineData("serviceAccount: { name: backup }\npodLabels: { azure.workload.identity/use: 'true' }")]
+    public async Task An_Azure_workload_identity_labels_the_pods(string account)
     {
-        const string Values = """
-            archive: { url: "azure://acme/backups?credentials=machine" }
-            serviceAccount: { create: true, annotations: { azure.workload.identity/client-id: id } }
-            """;
+        string values = $"archive: {{ url: 'azure://acme/backups?credentials=machine' }}\n{account}";
 
-        V1StatefulSetSpec set = Assert.Single(Parse<V1StatefulSet>(await Helm.RenderAsync(Values))).Spec;
+        V1StatefulSetSpec set = Assert.Single(Parse<V1StatefulSet>(await Helm.RenderAsync(values))).Spec;
 
+        Assert.Equal("graft", set.Template.Metadata.Labels["app"]);
         Assert.Equal("true", set.Template.Metadata.Labels["azure.workload.identity/use"]);
         Assert.Equal("app", Assert.Single(set.Selector.MatchLabels).Key);
     }
@@ -126,6 +130,11 @@ public sealed class ChartTests : IDisposable
     [InlineData("archive: { url: /backups/graft, keySecret: key }", "keySecret")]
     [InlineData("archive: { url: /backups/graft, days: 0 }", "days")]
     [InlineData("serviceAccount: { annotations: { a: b } }", "requires serviceAccount.create")]
+    [InlineData("allowNoTls: false", "The nodes require TLS")]
+    [InlineData("allowNoTls: null", "The nodes require TLS")]
+    [InlineData("allowNoTls: 'false'", "allowNoTls")]
+    [InlineData("podLabels: { app: other }", "podLabels must not contain app")]
+    [InlineData("podLabels: { spot: true }", "podLabels")]
     [InlineData("memoryBudget: much", "memoryBudget")]
     [InlineData("extraArgs: [--leader-priority, 1000000]", "extraArgs")]
     [InlineData("extraArgs: [--foreign-keys, off]", "extraArgs")]

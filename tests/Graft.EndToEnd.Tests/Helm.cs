@@ -7,7 +7,7 @@ namespace Graft.EndToEnd.Tests;
 internal static class Helm
 {
     /// <summary>Returns the manifests of a release named graft.</summary>
-    /// <param name="values">The contents of a values file.</param>
+    /// <param name="values">The contents of a values file. TLS is optional unless it sets <c>allowNoTls</c>.</param>
     /// <param name="flags">Additional flags of <c>helm template</c>.</param>
     internal static async Task<string> RenderAsync(string values, params string[] flags)
     {
@@ -20,9 +20,10 @@ internal static class Helm
     {
         using CancellationTokenSource bound = HangLimit.Start();
         string programs = Path.Join(Prepared.PathOf("helm"), "env", "bin");
+        string[] optOut = values.Contains("allowNoTls", StringComparison.Ordinal) ? [] : ["--set", "allowNoTls=true"];
         var start = new ProcessStartInfo(
             Path.Join(programs, "helm"),
-            [.. words, Path.Join(SourceTree.Root, "deploy", "chart"), "--values", "-"]
+            [.. words, Path.Join(SourceTree.Root, "deploy", "chart"), "--values", "-", .. optOut]
         )
         {
             RedirectStandardInput = true,

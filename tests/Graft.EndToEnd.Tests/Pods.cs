@@ -31,10 +31,10 @@ internal sealed partial class Pods : IAsyncDisposable
     private readonly List<object> _resources;
     private readonly V1PodSpec _node;
 
-    /// <param name="manifests">The manifests, or null for deploy/kubernetes.yaml without its stop delay.</param>
+    /// <param name="manifests">The manifests, or null for deploy/kubernetes.yaml without TLS and stop delay.</param>
     internal Pods(string? manifests = null)
     {
-        manifests ??= File.ReadAllText(Path.Join(SourceTree.Root, "deploy", "kubernetes.yaml"))
+        manifests ??= ReadManifests(hasTls: false)
             .Replace("GRAFT_STOP_DELAY, value: 5s", "GRAFT_STOP_DELAY, value: 0s", StringComparison.Ordinal);
         _resources = KubernetesYaml.LoadAllFromString(manifests, typeMap: null, strict: true);
         _node = _resources.OfType<V1StatefulSet>().Single().Spec.Template.Spec;
@@ -66,6 +66,20 @@ internal sealed partial class Pods : IAsyncDisposable
         );
 
     internal string SecretFile => PathOf("secrets/graft/secret");
+
+    /// <summary>Returns deploy/kubernetes.yaml, optionally as the <c>sed</c> command in its header edits it.</summary>
+    internal static string ReadManifests(bool hasTls)
+    {
+        string[] lines = File.ReadAllLines(Path.Join(SourceTree.Root, "deploy", "kubernetes.yaml"));
+        return string.Join(
+            '\n',
+            hasTls
+                ? lines
+                : lines
+                    .Where(static line => !line.EndsWith("#tls", StringComparison.Ordinal))
+                    .Select(static line => line.Replace("#no-tls ", "", StringComparison.Ordinal))
+        );
+    }
 
     internal string AddressOf(int pod) => _addresses[pod];
 

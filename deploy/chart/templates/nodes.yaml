@@ -8,6 +8,18 @@
 {{- if and (not $archive.url) (or $archive.keySecretName $archive.credentialsSecretName) }}
 {{- fail "archive.keySecretName and archive.credentialsSecretName require archive.url" }}
 {{- end }}
+{{- if not (or .Values.tlsSecretName .Values.allowNoTls) }}
+{{- fail "The nodes require TLS. Set tlsSecretName to a Secret with their certificate, or on a trusted network, set allowNoTls=true" }}
+{{- end }}
+{{- $labels := deepCopy (.Values.podLabels | default dict) }}
+{{- if hasKey $labels "app" }}
+{{- fail "podLabels must not contain app, because the services select the pods by that label" }}
+{{- end }}
+{{- $_ := set $labels "app" .Release.Name }}
+{{- /* Azure's webhook provides the identity's token only to pods with this label. */}}
+{{- if hasKey ($account.annotations | default dict) "azure.workload.identity/client-id" }}
+{{- $_ := set $labels "azure.workload.identity/use" "true" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -21,12 +33,7 @@ spec:
     matchLabels: { app: {{ .Release.Name }} }
   template:
     metadata:
-      {{- if hasKey ($account.annotations | default dict) "azure.workload.identity/client-id" }}
-      # Azure's webhook provides the identity's token only to pods with this label.
-      labels: { app: {{ .Release.Name }}, azure.workload.identity/use: "true" }
-      {{- else }}
-      labels: { app: {{ .Release.Name }} }
-      {{- end }}
+      labels: {{ toJson $labels }}
     spec:
       {{- if or $account.create $account.name }}
       serviceAccountName: {{ $account.name | default .Release.Name | quote }}
@@ -80,6 +87,8 @@ spec:
             - { name: GRAFT_CA, value: /tls/ca.crt }
             - { name: GRAFT_CERT, value: /tls/tls.crt }
             - { name: GRAFT_KEY, value: /tls/tls.key }
+            {{- else }}
+            - { name: GRAFT_ALLOW_NO_TLS, value: "true" }
             {{- end }}
             {{- with .Values.memoryBudget }}
             - { name: GRAFT_MEMORY, value: {{ printf "%sB" (trimSuffix "B" .) | quote }} }
