@@ -119,6 +119,17 @@ public sealed class ImportNumberTests : IDisposable
         Assert.Equal("REAL 0.5|1.250", Import(Csv(';', "0.5|1.250")).Stored);
     }
 
+    [Fact]
+    public void A_point_before_three_digits_next_to_decimal_commas_needs_a_flag()
+    {
+        const string Text = "b\ta\n0,125\t1.250\n";
+
+        Failure refusal = Assert.Throws<FailureException>(() => Import(Text)).Failure;
+
+        Assert.Equal("line 2: 1.250 in column a is ambiguous", refusal.Message);
+        Assert.Equal("INTEGER 1250", Import(Text, new() { HasDecimalComma = true }).Stored);
+    }
+
     [Theory]
     [InlineData("4.4000000000000003552|-100.09999999999999432", "REAL 4.4|-100.1")]
     [InlineData("4.4000000000000003552|0.1234567890123456789", "TEXT 4.4000000000000003552|0.1234567890123456789")]

@@ -16,7 +16,7 @@ internal sealed class ColumnGuess
     private readonly NumberStats _withPoint = new(hasDecimalComma: false);
     private readonly NumberStats _withComma = new(hasDecimalComma: true);
     private bool _usesComma;
-    private bool _hasSemicolons;
+    private bool _hasAmbiguousPoint;
     private bool _hasEmptyText;
     private bool _looksNumeric = true;
     private bool _hasTypedInteger;
@@ -35,7 +35,7 @@ internal sealed class ColumnGuess
         : !HasValues ? ""
         : Stats is { Numbers: > 0, Others: 0, Code: null }
         && (Stats.Rounded is null || AllowsRounding)
-        && !(NeedsDecimalFlag && !_hasSemicolons)
+        && !(NeedsDecimalFlag && !_hasAmbiguousPoint)
             ? Stats.Type
         : "TEXT";
 
@@ -61,8 +61,8 @@ internal sealed class ColumnGuess
 
     /// <summary>Whether the file gives too little evidence to read the values' separators without a flag.</summary>
     /// <remarks>
-    /// Between semicolons, the values are numbers either way, so the import is refused. Elsewhere, a comma may also
-    /// separate the items of a list, so a new column keeps the text.
+    /// A point may separate thousands if the file has semicolons or decimal commas, and the import is then refused. A
+    /// comma may also separate the items of a list, so a new column keeps that text.
     /// </remarks>
     internal bool NeedsDecimalFlag { get; private set; }
 
@@ -173,10 +173,10 @@ internal sealed class ColumnGuess
     /// <summary>Chooses the decimal separator, after all cells have been added.</summary>
     /// <param name="specified">True for a comma and false for a point, if the user specified one.</param>
     /// <param name="proven">The same, if the file's other columns agree on one.</param>
-    /// <param name="hasSemicolons">Whether semicolons separate the cells, as in locales with a decimal comma.</param>
-    internal void ChooseDecimal(bool? specified, bool? proven, bool hasSemicolons)
+    /// <param name="separator">The cell separator, which is a semicolon in locales with a decimal comma.</param>
+    internal void ChooseDecimal(bool? specified, bool? proven, char separator)
     {
-        _hasSemicolons = hasSemicolons;
+        bool hasSemicolons = separator == ';';
         if (_withPoint.Others != _withComma.Others)
         {
             // In other files, 1,5 may be a list, and 1.234.567 a version.
@@ -193,8 +193,9 @@ internal sealed class ColumnGuess
             bool hasComma = _withPoint.HasComma || _withComma.HasComma;
             bool? known = specified ?? (proven == true && !hasSemicolons ? null : proven);
             _usesComma = known ?? (hasSemicolons && hasComma);
-            IsAmbiguous = specified is null && (hasComma || hasSemicolons);
-            NeedsDecimalFlag = known is null && hasComma != hasSemicolons;
+            _hasAmbiguousPoint = known is null && !hasComma && (hasSemicolons || (proven == true && separator != ','));
+            IsAmbiguous = specified is null && (hasComma || hasSemicolons || _hasAmbiguousPoint);
+            NeedsDecimalFlag = _hasAmbiguousPoint || (known is null && hasComma && !hasSemicolons);
         }
     }
 

@@ -56,7 +56,7 @@ internal sealed class CsvFile : RowFile
         + $", {Source.EncodingName}, {(HasNames ? "with a header row" : "no header row")}";
 
     internal override IEnumerable<ImportRow> ReadRows() =>
-        ReadData(NewHeaderCheck())
+        ReadData(NewLineCheck())
             .Select(row => new ImportRow(
                 row.Line,
                 [
@@ -89,18 +89,18 @@ internal sealed class CsvFile : RowFile
         // A header with the names of the table's columns can't be a title.
         if (_header is not null && !_options.AreColumnNames(_header))
         {
-            _secondHeader = ExtraHeaders.FindSecond(
-                ReadData(NewHeaderCheck())
+            _secondHeader = ExtraLines.FindSecond(
+                ReadData(NewLineCheck())
                     .Take(SampledRecords)
                     .Select(row => (row.Line, Array.ConvertAll(row.Cells, ValueOf)))
             );
         }
 
-        ExtraHeaders? headers = NewHeaderCheck();
+        ExtraLines? extra = NewLineCheck();
         ColumnGuess[] guesses = [.. first.Select(_ => new ColumnGuess { AllowsRounding = _options.AllowsRounding })];
         var widths = new RowWidths(first.Length, HasNames, _options.AllowsShortRows);
         bool hasCopyNull = false;
-        foreach ((long line, string?[] cells) in ReadData(headers))
+        foreach ((long line, string?[] cells) in ReadData(extra))
         {
             if (!_options.AllowsMultiline)
             {
@@ -130,11 +130,11 @@ internal sealed class CsvFile : RowFile
             Notes.Add($"the file contains {CopyText.Null}; if PostgreSQL's COPY wrote it, use --format copy");
         }
 
-        if (headers is { Skipped: > 0 })
+        if (extra is { Skipped: > 0 })
         {
             Notes.Add(
-                $"{Words.Count(headers.Skipped, "extra header line")} {(headers.Skipped == 1 ? "is" : "are")} skipped, "
-                    + $"starting with line {Words.Number(headers.FirstSkipped)}"
+                $"{Words.Count(extra.Skipped, "extra line")} {(extra.Skipped == 1 ? "is" : "are")} skipped, "
+                    + $"starting with line {Words.Number(extra.FirstSkipped)}"
             );
         }
 
@@ -153,7 +153,7 @@ internal sealed class CsvFile : RowFile
         ];
         foreach (ColumnGuess guess in guesses)
         {
-            guess.ChooseDecimal(_options.HasDecimalComma, proven is [var only] ? only : null, _shape.Separator == ';');
+            guess.ChooseDecimal(_options.HasDecimalComma, proven is [var only] ? only : null, _shape.Separator);
         }
 
         _isEmptyForNull = [.. guesses.Select((guess, column) => guess.IsEmptyForNull && MayBeNumeric(column))];
@@ -326,15 +326,18 @@ internal sealed class CsvFile : RowFile
         return cells;
     }
 
-    // Reads the records that are rows. Spreadsheets export empty rows that once had content, or that separate groups.
-    private IEnumerable<(long Line, string?[] Cells)> ReadData(ExtraHeaders? headers)
+    private IEnumerable<(long Line, string?[] Cells)> ReadData(ExtraLines? extra) =>
+        extra?.Filter(ReadWithoutEmpty()) ?? ReadWithoutEmpty();
+
+    // Spreadsheets export empty rows that once had content, or that separate groups.
+    private IEnumerable<(long Line, string?[] Cells)> ReadWithoutEmpty()
     {
         _emptyRows = 0;
         foreach ((long line, string?[] cells) in ReadAll())
         {
             bool isEmpty = !_shape.HasEscapes && Array.TrueForAll(cells, static cell => cell is null);
             _emptyRows += isEmpty ? 1 : 0;
-            if (isEmpty ? _keepsEmptyRows : headers?.IsData(line, cells) ?? true)
+            if (!isEmpty || _keepsEmptyRows)
             {
                 yield return (line, cells);
             }
@@ -342,10 +345,8 @@ internal sealed class CsvFile : RowFile
     }
 
     // COPY writes nothing but rows, and a header only on request.
-    private ExtraHeaders? NewHeaderCheck() =>
-        _header is null || _shape.HasEscapes
-            ? null
-            : new ExtraHeaders(_header, _secondHeader, _options.SkipsExtraHeaders);
+    private ExtraLines? NewLineCheck() =>
+        _header is null || _shape.HasEscapes ? null : new ExtraLines(_header, _secondHeader, _options.SkipsExtraLines);
 
     private IEnumerable<(long Line, string?[] Cells)> ReadAll()
     {

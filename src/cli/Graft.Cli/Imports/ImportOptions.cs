@@ -31,8 +31,8 @@ internal sealed record ImportOptions
     /// <summary>Whether to accept even those short rows that look like a footer or a truncated line.</summary>
     internal bool AllowsShortRows { get; init; }
 
-    /// <summary>Whether to skip or keep the records that <see cref="ExtraHeaders"/> finds; null to refuse.</summary>
-    internal bool? SkipsExtraHeaders { get; init; }
+    /// <summary>Whether to skip or keep the records that <see cref="ExtraLines"/> finds; null to refuse.</summary>
+    internal bool? SkipsExtraLines { get; init; }
 
     /// <summary>Whether a quoted cell may contain lines that look like rows.</summary>
     internal bool AllowsMultiline { get; init; }

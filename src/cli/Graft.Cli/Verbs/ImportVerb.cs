@@ -82,9 +82,9 @@ internal static class ImportVerb
         Description = "Import a row that has too few cells, even if the row looks like a footer or appears truncated",
     };
     private static readonly Option<string?> Extra = Globals.Choice(
-        ExtraHeaders.Flag,
+        ExtraLines.Flag,
         null,
-        "Skip or keep lines that repeat the header, underline it or look like a second header",
+        "Skip or keep lines that repeat the header, underline it, or look like units or totals",
         "skip",
         "keep"
     );
@@ -522,7 +522,7 @@ internal static class ImportVerb
             },
             AllowsRounding = run.Typed.GetValue(Round),
             AllowsShortRows = run.Typed.GetValue(ShortRows),
-            SkipsExtraHeaders = run.Typed.GetValue(Extra) switch
+            SkipsExtraLines = run.Typed.GetValue(Extra) switch
             {
                 null => null,
                 "skip" => true,

@@ -4,8 +4,8 @@ namespace Graft.Cli.Tests;
 [Trait("Tier", "All")]
 public sealed class AmbiguousFileTests(ImportServer server) : IClassFixture<ImportServer>
 {
-    private const string Skip = "--extra-headers skip";
-    private const string Keep = "--extra-headers keep";
+    private const string Skip = "--extra-lines skip";
+    private const string Keep = "--extra-lines keep";
 
     [Theory]
     [InlineData("csv", "id,n\n1,9\nid,n\n2,8\n", 3, Skip, 2, Keep, 3)]
@@ -13,6 +13,9 @@ public sealed class AmbiguousFileTests(ImportServer server) : IClassFixture<Impo
     [InlineData("csv", "land,2023,2024\nx,1,5\nland,2023,2024\ny,2,7\n", 3, Skip, 2, Keep, 3)]
     [InlineData("csv", "id,name\n--,----\n1,a\nid,name\n--,----\n2,b\n", 2, Skip, 2, Keep, 5)]
     [InlineData("csv", "part,mass\nname,kg\nx,1.5\ny,2\n", 2, Skip, 2, Keep, 3)]
+    [InlineData("csv", "part,price,n\n,$,-\nx,1.5,3\ny,2,4\n", 2, Skip, 2, Keep, 3)]
+    [InlineData("csv", "part,n\nx,1\ny,2\nTotal,3\n,\n", 4, Skip, 2, Keep, 3)]
+    [InlineData("csv", "part,n\nx,1\nTotal,1\npart,n\ny,2\nTotal,2\n", 4, Skip, 2, Keep, 5)]
     [InlineData("csv", "Sales,January\n\nitem,n\nx,1\ny,2\n", 3, "--skip-lines 2", 2, Keep, 3)]
     [InlineData("csv", "Prices\namount\n1\n2\n", 2, "--skip-lines 1", 2, Keep, 3)]
     [InlineData("csv", "Staff,\nname,city\nada,london\n", 1, "--skip-lines=1", 1, "--header", 2)]
@@ -59,6 +62,7 @@ public sealed class AmbiguousFileTests(ImportServer server) : IClassFixture<Impo
     [InlineData("csv", "id,score\n1,absent\n2,5\n3,7\n", 3)]
     [InlineData("csv", "1,2,3\n4,5,6\n", 2)]
     [InlineData("csv", "0,1\n0,2\n", 2)]
+    [InlineData("csv", "sex,n\nf,1\nTotal,1\nf,2\nTotal,2\n", 4)]
     [InlineData("csv", "a,b\n1,2\n,\n3,4\n,\n", 2)]
     [InlineData("csv", "a,b\n1,2\n,\n3,4\n", 3, "--keep-empty-rows")]
     [InlineData("json", """{"id":1,"tags":["a","b"]}""", 1)]

@@ -75,6 +75,8 @@ test('A line that may not be a row is refused with its number', () => {
     ['id,n\n1,"a\nb"\n\ufeffID,n\n2,c\n', /Line 4 repeats the header/],
     ['id,name\n--,----\n1,a\n', /Line 2 only underlines/],
     ['Sales,January\n\nitem,n\nx,1\ny,2\n', /Line 3 looks like a header/],
+    ['part,price\n,$\nx,1\ny,2\n', /Line 2 looks like a header/],
+    ['part,n\nx,1\ny,2\nTotal,3\n', /Line 4 looks like a row of totals/],
     ['Staff,\nname,city\nada,london\n', /Line 1 has no names/],
     ['id\tt\ty\n1\t"a\t9\n2\tb\t8\n3\t12"\t7\n', /Line 2 starts a quoted field/],
     ['id,t\n1,"big" al\n', /Line 2 has text after a closing quote/],
@@ -90,5 +92,6 @@ test('A point before three digits between semicolons is refused for a numeric co
   const table = { name: 't', columns: ['a', 'b'].map(name => ({ name, type: 'REAL', generated: false })) };
 
   assert.throws(() => storeSheet(readSheet('a;b\n1;800\n2;1.250\n'), 't', table), /“1.250” in row 2 is ambiguous/);
+  assert.throws(() => storeSheet(readSheet('a\tb\n0,5\t1.250\n'), 't'), /“1.250” in row 1 is ambiguous/);
   assert.equal(storeSheet(readSheet('a;b\n1;0.5\n2;1.250\n'), 't', table).length, 1);
 });

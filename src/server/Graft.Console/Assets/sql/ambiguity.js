@@ -20,7 +20,7 @@ export function checkEntries([header, ...rows], separator, missing) {
     throw new Error(`Line ${line} ${problem}.`);
   };
 
-  const keep = 'or use graft import with --extra-headers keep if it is a row';
+  const keep = 'or use graft import with --extra-lines keep if it is a row';
   const width = header.fields.length;
   const names = header.fields.some(isNumber) ? null : namesOf(header);
   for (const row of rows) {
@@ -42,11 +42,20 @@ export function checkEntries([header, ...rows], separator, missing) {
     refuse(rows[0], `only underlines the header. Delete the line, ${keep}`);
   }
 
-  const at = rows.findIndex(({ fields }) => fields.some(isNumber) || fields.every(Boolean));
+  const isTotal = (/** @type {Entry} */ { fields }) =>
+    /^[ :]*(totals?|grand total|sum)[ :]*$/i.test(fields.find(Boolean) ?? '') && fields.some(isNumber);
+  const total = rows.find(isTotal);
+  if (total && total === rows.at(-1)) {
+    refuse(total, `looks like a row of totals. Delete the line, ${keep}`);
+  }
+
+  // A row of units has no first field, and may have only dashes.
+  const at = rows.findIndex(({ fields }) => fields.some(isNumber) || fields.every(Boolean) || fields[0] === null);
   const isAboveNumbers = (/** @type {string | null} */ word, /** @type {number} */ column) => {
     const below = rows.slice(at + 1).flatMap(({ fields }) => fields[column] || []);
     const values = below.filter(field => !missing.test(field));
-    return !missing.test(word ?? '') && !/^[-+]?inf/i.test(word ?? '') && values.length > 1 && values.every(isNumber);
+    const isName = word && (rows[at].fields[0] === null || !(missing.test(word) || /^[-+]?inf/i.test(word)));
+    return isName && values.length > 1 && values.every(isNumber);
   };
   if (at >= 0 && !rows[at].fields.some(isNumber) && rows[at].fields.some(isAboveNumbers)) {
     refuse(rows[at], `looks like a header, with names above numbers. Delete all headers and titles but one, ${keep}`);

@@ -10,7 +10,8 @@ import { quoteName } from './keywords.js';
  * @typedef {import('./rows.js').Change} Change
  * @typedef {{ name: string, type: 'INTEGER' | 'REAL' | 'TEXT' }} Column
  * @typedef {{ columns: Column[], rows: (string | null)[][], records: (string | null)[][], hasCommas: boolean,
- *   notes: string[] }} Sheet `records`: the rows, including the empty ones.
+ *   mayGroup: boolean, notes: string[] }} Sheet `records`: the rows, including the empty ones.
+ * `mayGroup`: a point may separate thousands.
  * `hasCommas`: the decimal separator is a comma. `notes`: which cells become NULL, or keep a column from being numeric.
  */
 
@@ -75,7 +76,9 @@ export function readSheet(text) {
     note && notes.push(`Column ${name} ${note}.`);
     return { name, type };
   });
-  return { columns, rows, records, hasCommas, notes };
+  const hasDecimalComma = (/** @type {string | null} */ field) => /^-?(0,\d+|\d+,(\d\d?|\d{4,}))$/.test(field ?? '');
+  const mayGroup = hasCommas || (separator !== ',' && rows.some(row => row.some(hasDecimalComma)));
+  return { columns, rows, records, hasCommas, mayGroup, notes };
 }
 
 /** @param {(string | null)[]} row */
@@ -251,7 +254,7 @@ export function storeSheet(sheet, name, table) {
 
     const fields = rows.map(row => row[at] ?? null);
     const type = same ? kindFor(same.type, column.type, fields) : column.type;
-    const grouped = type === 'NUMERIC' && sheet.hasCommas ? findAmbiguous(fields) : -1;
+    const grouped = (type === 'NUMERIC' || type === 'REAL') && sheet.mayGroup ? findAmbiguous(fields) : -1;
     if (grouped >= 0 && !same?.generated) {
       throw new Error(
         `“${fields[grouped]}” in row ${grouped + 1} is ambiguous. Remove the point if it separates thousands, ` +

@@ -1,18 +1,20 @@
 namespace Graft.Cli;
 
 /// <summary>
-/// Finds the records below a header that may not be data: the header again, a line that underlines it, or a second row
-/// of names. Only the user knows whether they are, so they are refused unless <c>--extra-headers</c> is given.
+/// Finds the records below a header that may not be data: the header again, a line that underlines it, a second row of
+/// names or units, or a last row of totals. They are refused unless <c>--extra-lines</c> decides.
 /// </summary>
 /// <param name="header">The file's header.</param>
 /// <param name="second">The result of <see cref="FindSecond"/>.</param>
 /// <param name="skips">Whether to skip such records; null to refuse them.</param>
-internal sealed class ExtraHeaders(string?[] header, (long Line, string?[] Cells)? second, bool? skips)
+internal sealed class ExtraLines(string?[] header, (long Line, string?[] Cells)? second, bool? skips)
 {
-    internal const string Flag = "--extra-headers";
+    internal const string Flag = "--extra-lines";
 
     // One number below a word is too little evidence that the word is a name.
     private const int NumbersMin = 2;
+
+    private static readonly string[] TotalLabels = ["total", "totals", "grand total", "sum"];
 
     private readonly string[] _names = [.. header.Select(NameOf)];
     private bool _followsHeader = true;
@@ -24,8 +26,8 @@ internal sealed class ExtraHeaders(string?[] header, (long Line, string?[] Cells
     internal long FirstSkipped { get; private set; }
 
     /// <summary>
-    /// Returns the first complete record if it looks like a header: neither it nor an earlier record has a number, and
-    /// in some column it has a word above nothing but numbers. The header is then often a title.
+    /// Returns the first record that is complete, or that has no first cell like a row of units, if it looks like a
+    /// header: neither it nor an earlier record has a number, and it has a word above nothing but numbers.
     /// </summary>
     internal static (long Line, string?[] Cells)? FindSecond(IEnumerable<(long Line, string?[] Cells)> records)
     {
@@ -41,7 +43,9 @@ internal sealed class ExtraHeaders(string?[] header, (long Line, string?[] Cells
                     return null;
                 }
 
-                if (!Array.Exists(cells, string.IsNullOrEmpty))
+                if (
+                    cells[0] is null ? !Array.TrueForAll(cells, string.IsNullOrEmpty) : !cells.Any(string.IsNullOrEmpty)
+                )
                 {
                     first = (line, cells);
                     (below, counts) = ([.. cells.Select(static _ => new ColumnGuess())], new int[cells.Length]);
@@ -60,17 +64,65 @@ internal sealed class ExtraHeaders(string?[] header, (long Line, string?[] Cells
         return
             first is { Cells: var words }
             && words
-                .Where((word, column) => below[column].IsNumeric && counts[column] >= NumbersMin && IsName(word!))
+                .Where(
+                    (word, column) =>
+                        below[column].IsNumeric && counts[column] >= NumbersMin && IsName(word, words[0] is null)
+                )
                 .Any()
             ? first
             : null;
 
-        static bool IsName(string word) => !MissingValue.IsMarker(word) && WrittenValue.Infinity(word) is null;
+        static bool IsName(string? word, bool isUnit) =>
+            word is { Length: > 0 }
+            && (isUnit || (!MissingValue.IsMarker(word) && WrittenValue.Infinity(word) is null));
     }
 
-    /// <summary>Returns whether the next record is data.</summary>
-    /// <exception cref="FormatException">The record may not be data, and the user hasn't decided.</exception>
-    internal bool IsData(long line, string?[] cells)
+    /// <summary>Returns the records that are data.</summary>
+    /// <exception cref="FormatException">A record may not be data, and the user hasn't decided.</exception>
+    internal IEnumerable<(long Line, string?[] Cells)> Filter(IEnumerable<(long Line, string?[] Cells)> records)
+    {
+        (long Line, string?[] Cells)? total = null;
+        bool hasLabel = false;
+        foreach ((long line, string?[] cells) in records)
+        {
+            if (!IsData(line, cells))
+            {
+                // Each of several concatenated files may end with its totals.
+                EndPart();
+                continue;
+            }
+
+            if (total is { } notLast)
+            {
+                total = null;
+                yield return notLast;
+            }
+
+            // In statistics, Total is a category that occurs in many rows.
+            if (!hasLabel && skips != false && IsTotal(cells))
+            {
+                (total, hasLabel) = ((line, cells), true);
+            }
+            else
+            {
+                yield return (line, cells);
+            }
+        }
+
+        EndPart();
+
+        void EndPart()
+        {
+            if (total is { } last)
+            {
+                SkipOrRefuse(last.Line, "looks like a row of totals");
+            }
+
+            (total, hasLabel) = (null, false);
+        }
+    }
+
+    private bool IsData(long line, string?[] cells)
     {
         if (skips == false)
         {
@@ -89,14 +141,20 @@ internal sealed class ExtraHeaders(string?[] header, (long Line, string?[] Cells
         string? doubt =
             isRepeated ? "repeats the header"
             : _followsHeader && IsUnderline(cells) ? "only underlines the header"
-            : second is { Cells: var names } && Repeats(cells, names) ? "looks like a header, with names above numbers"
+            : second is var (at, names) && (line == at || Repeats(cells, names))
+                ? "looks like a header, with names above numbers"
             : null;
         _followsHeader = doubt is not null;
-        if (doubt is null)
+        if (doubt is not null)
         {
-            return true;
+            SkipOrRefuse(line, doubt);
         }
 
+        return doubt is null;
+    }
+
+    private void SkipOrRefuse(long line, string doubt)
+    {
         if (skips is null)
         {
             string title =
@@ -107,8 +165,7 @@ internal sealed class ExtraHeaders(string?[] header, (long Line, string?[] Cells
             );
         }
 
-        FirstSkipped = Skipped++ == 0 ? line : FirstSkipped;
-        return false;
+        FirstSkipped = Skipped++ == 0 ? line : Math.Min(line, FirstSkipped);
     }
 
     // In concatenated files, a byte order mark precedes the first name, and keeps its quotes from being removed.
@@ -134,6 +191,11 @@ internal sealed class ExtraHeaders(string?[] header, (long Line, string?[] Cells
 
         return hasName;
     }
+
+    private static bool IsTotal(string?[] cells) =>
+        Array.Find(cells, static cell => !string.IsNullOrEmpty(cell)) is { Length: < 16 } label
+        && TotalLabels.Contains(label.Trim(' ', ':'), StringComparer.OrdinalIgnoreCase)
+        && Array.Exists(cells, static cell => cell is not null && NumberText.LooksLikeNumber(cell));
 
     // A single dash is a common marker for a missing value.
     private static bool IsUnderline(string?[] cells) =>
