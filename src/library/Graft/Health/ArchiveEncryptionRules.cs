@@ -59,7 +59,7 @@ internal static class ArchiveEncryptionRules
                 .Announced("only some nodes encrypt the archive"),
             On when EndsAtRestart.Number(vitals) == 1 => Encryption
                 .Warning(
-                    $"{name} will have no archive key after its next start",
+                    $"{name} will lose its archive key at its next start",
                     $"{Effect}. Put archive-key back into the node's configuration"
                 )
                 .Announced("a restart would remove the archive's key"),
