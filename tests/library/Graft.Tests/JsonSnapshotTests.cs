@@ -33,6 +33,20 @@ public sealed partial class JsonSnapshotTests
     }
 
     [Fact]
+    public void Only_a_declared_removal_discards_a_property()
+    {
+        string json = Save(new Annotated(5, "n"));
+
+        Assert.Equal(new Reduced(5), Load<Reduced>(json));
+        Assert.Equal(new Annotated(5), Load<Annotated>(Save(new Reduced(5))));
+        AssertFails(() => Load<Lenient>(json), "'Note' of Lenient", "[GraftRemoved]");
+    }
+
+    [Fact]
+    public void A_property_whose_default_varies_is_never_invented() =>
+        AssertFails(() => Load<Identified>(Save(new Account(5))), "'Id'");
+
+    [Fact]
     public void A_renamed_property_fails_to_load() =>
         AssertFails(() => Load<Renamed>(Save(new Account(5))), "'Balance'", "[JsonPropertyName]");
 
@@ -135,6 +149,17 @@ public sealed partial class JsonSnapshotTests
     internal sealed record Account(long Balance);
 
     internal sealed record Annotated(long Balance, string? Note = null);
+
+    [GraftRemoved("note")]
+    internal sealed record Reduced(long Balance);
+
+    [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
+    internal sealed record Lenient(long Balance);
+
+    internal sealed record Identified(long Balance)
+    {
+        public Guid Id { get; init; } = Guid.NewGuid();
+    }
 
     internal sealed record Renamed(long Cents = 0);
 

@@ -15,10 +15,15 @@ internal sealed class SnapshotCodec<T>
     private readonly CommandContract _contract;
     private readonly UnsetMarker _unset;
 
+    // Whether the serializer alone would accept too much, or reject removed properties.
+    private readonly bool _needsContract;
+
     private SnapshotCodec(JsonTypeInfo<T> declared)
     {
         JsonTypeInfo<T> strict = StrictJson.Of(declared, refusesUnknown: true, RequiredMembers.WithoutDefault);
         var shapes = new ShapeBuilder(strict);
+        IgnoreRemovedInPascalCase(shapes);
+        _needsContract = shapes.HasRemovals || shapes.IsLenient;
         (_contract, _unset) = (new CommandContract(shapes.Root), new UnsetMarker(shapes));
         _json = new LosslessJson<T>(declared, strict);
 
@@ -35,18 +40,30 @@ internal sealed class SnapshotCodec<T>
     internal static SnapshotCodec<T> For(JsonTypeInfo<T> type) => Known.GetValue(type, static each => new(each));
 
     /// <exception cref="JsonException">The state would not survive a round trip.</exception>
-    internal byte[] Write(T state) =>
-        state is null
-            ? [.. "null"u8]
-            : _unset.Mark(_json.Write(state, "was not saved, because it would not survive a JSON round trip"), []);
+    internal byte[] Write(T state)
+    {
+        if (state is null)
+        {
+            return [.. "null"u8];
+        }
+
+        byte[] json = _json.Write(state, "was not saved, because it would not survive a JSON round trip");
+        return _needsContract && _contract.FindUnreadable(json) is { } reason
+            ? throw new JsonException($"The state was not saved, because the application {reason}.")
+            : _unset.Mark(json, []);
+    }
 
     /// <exception cref="JsonException">The type can't read all of the snapshot.</exception>
     internal T Read(ReadOnlySpan<byte> json)
     {
         try
         {
-            bool hasUnset = json.IndexOf(CommandContract.UnsetMark) >= 0;
-            return JsonSerializer.Deserialize(hasUnset ? _contract.Strip(json, out _) : json, _reading)!;
+            string? unreadable = null;
+            bool strips = _needsContract || json.IndexOf(CommandContract.UnsetMark) >= 0;
+            T state = JsonSerializer.Deserialize(strips ? _contract.Strip(json, out unreadable) : json, _reading)!;
+            return _needsContract && unreadable is not null
+                ? throw new JsonException($"The application {unreadable}.")
+                : state;
         }
         catch (Exception exception) when (exception is JsonException or NotSupportedException)
         {
@@ -57,6 +74,22 @@ internal sealed class SnapshotCodec<T>
                     + "or give a new property a default.",
                 exception
             );
+        }
+    }
+
+    // A type that commands contain too declares a removal with the name in commands, which is in camel case.
+    private static void IgnoreRemovedInPascalCase(ShapeBuilder shapes)
+    {
+        foreach (JsonShape shape in shapes.Objects.Keys)
+        {
+            foreach (string removed in shape.Removed.Where(static name => name.Length > 0))
+            {
+                string name = $"{char.ToUpperInvariant(removed[0])}{removed[1..]}";
+                if (shape.FindProperty(name) < 0)
+                {
+                    shape.Properties.Add(new ShapeMember(name) { IsIgnored = true });
+                }
+            }
         }
     }
 
