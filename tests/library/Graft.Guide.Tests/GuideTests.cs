@@ -58,6 +58,36 @@ public sealed class GuideTests
     }
 
     [Fact]
+    public void The_commands_are_compatible_with_a_stored_contract()
+    {
+        string path = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(path, ReleaseContract.Of<BankCommand>().ToString());
+
+            var released = ReleaseContract.Parse(File.ReadAllText(path));
+            ReleaseContract.Of<BankCommand>().VerifyUpgradeFrom(released);
+
+            Assert.Throws<CheckFailedException>(() => ReleaseContract.Of<Add>().VerifyUpgradeFrom(released));
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+    }
+
+    [Fact]
+    public void The_releases_in_the_versioning_guide_are_compatible_only_one_after_another()
+    {
+        ReleaseContract.Of<Release2.Order>().VerifyUpgradeFrom(ReleaseContract.Of<Release1.Order>());
+        ReleaseContract.Of<Release3.Order>().VerifyUpgradeFrom(ReleaseContract.Of<Release2.Order>());
+
+        Assert.Throws<CheckFailedException>(static () =>
+            ReleaseContract.Of<Release3.Order>().VerifyUpgradeFrom(ReleaseContract.Of<Release1.Order>())
+        );
+    }
+
+    [Fact]
     public async Task A_write_in_a_session_returns_its_result()
     {
         var node = new InMemoryRaftNode<Counter, Add, long>(new Counter());
