@@ -9,6 +9,7 @@ namespace Graft.Cli.Tests;
 public sealed class TenantBackupTests : IDisposable
 {
     private const string NoAccounts = "the backup has no accounts or tokens";
+    private const int LoadBytesMax = 1 << 18;
 
     private readonly ScratchDirectory _scratch = new();
     private string _address = "";
@@ -118,6 +119,43 @@ public sealed class TenantBackupTests : IDisposable
         Assert.Equal("acme", await ReadAsync(0, "acme", old));
         await ReadAsync(FailureCode.Auth, "acme", current);
         Assert.Equal(["app"], server.Databases!.Find("acme")!.Machine.Accounts.Accounts.Keys);
+    }
+
+    [Fact]
+    public async Task A_failed_replacement_lets_no_ordinary_restore_revive_a_token()
+    {
+        await using GraftServer server = await StartAsync("node");
+        string revoked = await CreateAsync("acme");
+        string large = _scratch.PathOf("large");
+        await RunAsync(0, "backup", Saved, "--all");
+        await RunAsync(0, "command", $"INSERT INTO t VALUES (zeroblob({LoadBytesMax}))", "--database", "acme");
+        await RunAsync(0, "backup", large, "--all");
+        await RunAsync(0, "user", "remove", "app", "--database", "acme");
+        string current = await AddUserAsync("acme");
+        string[] flags = ["--database", "acme", "--yes", "--no-safety-copy"];
+        string[] replace = [.. flags, "--accounts", "replace"];
+
+        // The node may close the connection before the command reads the refusal, so the exit code varies.
+        await new TestTerminal { Variables = { ["GRAFT_ARCHIVE_KEY"] = KeyFile } }.RunAsync([
+            "restore",
+            large,
+            .. replace,
+            "--timeout",
+            "4m",
+            "-c",
+            _address,
+            "--secret-file",
+            SecretFile,
+        ]);
+        Assert.Single(RestoreTarget.MarkersIn(server.Databases!.Find("acme")!.Machine.Accounts));
+        TestTerminal ordinary = await RunAsync(0, ["restore", Saved, .. flags, "-q"]);
+
+        await ReadAsync(FailureCode.Auth, "acme", revoked);
+        Assert.Equal("acme", await ReadAsync(0, "acme", current));
+        Assert.Contains("without --accounts replace", ordinary.Out, StringComparison.Ordinal);
+        await RunAsync(0, ["restore", Saved, .. replace]);
+        Assert.Equal("acme", await ReadAsync(0, "acme", revoked));
+        Assert.Equal(["app"], server.Databases.Find("acme")!.Machine.Accounts.Accounts.Keys);
     }
 
     [Fact]
@@ -264,6 +302,7 @@ public sealed class TenantBackupTests : IDisposable
                 Listen = new NodeAddress("127.0.0.1", 0),
                 Found = true,
                 SecretFile = SecretFile,
+                LoadBytesMax = LoadBytesMax,
                 DefaultTimeout = HangLimit.Duration,
                 ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
             },

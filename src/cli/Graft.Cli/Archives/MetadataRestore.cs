@@ -266,15 +266,15 @@ internal sealed class MetadataRestore
         if (reason is null)
         {
             AccountList list = SelectAccounts(saved, target);
-            _accounts = (list, RestoreTarget.MarkerOf(source, target.Time));
             _replacesAccounts = choice == AccountSource.Replace;
+            _accounts = (list, RestoreTarget.MarkerOf(source, target.Time, _replacesAccounts && !target.HasNoUsers));
             Report.IncludeWithWarning(
                 Accounts,
                 $"{Describe(list)}{(_replacesAccounts ? ", replacing the current ones" : "")}; "
                     + "tokens that were revoked since the backup work again"
             );
         }
-        else if (choice == AccountSource.None || source == target.Cluster)
+        else if (choice == AccountSource.None || (source == target.Cluster && !target.IsRestoring(source)))
         {
             Report.Omit(Accounts, reason);
         }

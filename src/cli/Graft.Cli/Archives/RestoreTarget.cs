@@ -23,6 +23,7 @@ internal sealed record RestoreTarget(
     internal const string KeepsOwn = "the cluster keeps its own";
 
     private const string MarkerPrefix = "unfinished-restore-";
+    private const string ReplacementSuffix = "-replace";
     private const long MarkerLifetimeSeconds = 24 * 60 * 60;
 
     /// <summary>The time of the query, by the command's clock.</summary>
@@ -54,8 +55,13 @@ internal sealed record RestoreTarget(
     /// Returns the name of the user that exists while accounts are being restored. Without it, a repeated restore
     /// couldn't distinguish a token that is still missing from one that was revoked since.
     /// </summary>
-    internal static string MarkerOf(ClusterId source, DateTimeOffset time) =>
-        string.Create(CultureInfo.InvariantCulture, $"{MarkerPrefix}{source}-{time.ToUnixTimeSeconds()}");
+    /// <remarks>
+    /// The marker of a replacement lets no other restore add accounts, because that would mix them with the target's
+    /// own, and revive revoked tokens without being asked to.
+    /// </remarks>
+    internal static string MarkerOf(ClusterId source, DateTimeOffset time, bool replacesUsers = false) =>
+        string.Create(CultureInfo.InvariantCulture, $"{MarkerPrefix}{source}-{time.ToUnixTimeSeconds()}")
+        + (replacesUsers ? ReplacementSuffix : "");
 
     internal static string[] MarkersIn(AccountList list) =>
         [.. list.Accounts.Keys.Where(static name => name.StartsWith(MarkerPrefix, StringComparison.Ordinal))];
@@ -102,22 +108,27 @@ internal sealed record RestoreTarget(
             : cluster;
 
     /// <summary>Returns whether a restore of a cluster's accounts was interrupted, and its marker is recent.</summary>
-    internal bool IsRestoring(ClusterId source) =>
-        Array.Exists(MarkersIn(Accounts ?? AccountList.Empty), name =>
-            name[MarkerPrefix.Length..].Split('-') is [var cluster, var time]
-            && cluster == source.ToString()
-            && long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds)
-            && Math.Abs(Time.ToUnixTimeSeconds() - seconds) < MarkerLifetimeSeconds
-        );
+    internal bool IsRestoring(ClusterId source) => FindRecentMarkers(source).Length > 0;
 
     /// <summary>Returns why a cluster's archived accounts aren't restored; null if they are.</summary>
     internal string? WhyNoAccounts(ClusterId source, AccountSource choice) =>
         choice == AccountSource.None ? "--accounts is none"
-        : IsRestoring(source) ? null
+        : Array.Exists(FindRecentMarkers(source), static name =>
+            !name.EndsWith(ReplacementSuffix, StringComparison.Ordinal)
+        )
+            ? null
         : choice != AccountSource.Replace && (!HasNoUsers || (source == Cluster && choice == AccountSource.Newest))
             ? KeepsOwn
         : HasSecret ? null
         : "the nodes have no --secret-file, so anyone can connect";
+
+    private string[] FindRecentMarkers(ClusterId source) =>
+        Array.FindAll(MarkersIn(Accounts ?? AccountList.Empty), name =>
+            name[MarkerPrefix.Length..].Split('-') is [var cluster, var time, ..]
+            && cluster == source.ToString()
+            && long.TryParse(time, NumberStyles.None, CultureInfo.InvariantCulture, out long seconds)
+            && Math.Abs(Time.ToUnixTimeSeconds() - seconds) < MarkerLifetimeSeconds
+        );
 
     // Behind a tunnel or a load balancer, the leader's own address is unreachable. Other nodes have the settings too.
     private static async Task<NodeVitals> QuerySettingsAsync(
