@@ -13,6 +13,9 @@ internal static class GraftProgram
 
     private const int ClosedOutput = 141;
 
+    // EIO, which has the same number on Linux and macOS.
+    private const int InputOutputError = 5;
+
     internal static async Task<int> RunAsync(IReadOnlyList<string> typed, Terminal terminal)
     {
         var globals = NewGlobals();
@@ -44,6 +47,11 @@ internal static class GraftProgram
         catch (IOException full) when (DiskException.ErrorOf(full) == DiskError.NoSpace)
         {
             return await ReportAsync(new Failure(FailureCode.Error, "the output is incomplete: its disk is full"));
+        }
+        catch (IOException lost) when (lost.HResult == InputOutputError)
+        {
+            // A closed terminal fails a read or a write before its SIGHUP arrives.
+            return await ReportAsync(new Failure(FailureCode.Error, $"failed to read or write: {lost.Message}"));
         }
 
         async Task<int> ReportAsync(Failure failure)

@@ -11,27 +11,30 @@ internal static class HangupSignal
     /// <param name="timeout">How long the command may run after the signal.</param>
     internal static async Task<int> RunAsync(Func<CancellationToken, Task<int>> command, TimeSpan timeout)
     {
-        var hangup = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var cancellation = new CancellationTokenSource();
+
+        // A prompt or a decryption can block the calling thread, so the time limit must not depend on that thread.
+        await using ITimer deadline = TimeProvider.System.CreateTimer(
+            static _ => Environment.Exit((int)FailureCode.Interrupted),
+            null,
+            Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan
+        );
 
         // A closed terminal often causes two signals, so the second one must not terminate the process either.
         using var registration = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
         {
             signal.Cancel = true;
-            hangup.TrySetResult();
-        });
-        Task<int> running = command(cancellation.Token);
-        if (await Task.WhenAny(running, hangup.Task) == running)
-        {
-            return await running;
-        }
+            deadline.Change(timeout, Timeout.InfiniteTimeSpan);
 
+            // Unlike Cancel, this doesn't throw if the command has just ended and disposed the source.
+            _ = cancellation.CancelAsync();
+        });
         try
         {
-            await cancellation.CancelAsync();
-            return await running.WaitAsync(timeout, TimeProvider.System, CancellationToken.None);
+            return await command(cancellation.Token);
         }
-        catch (Exception failed) when (failed is TimeoutException or IOException)
+        catch (IOException) when (cancellation.IsCancellationRequested)
         {
             // Writing to the closed terminal fails.
             return (int)FailureCode.Interrupted;

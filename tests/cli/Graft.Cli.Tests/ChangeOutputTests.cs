@@ -24,10 +24,19 @@ public sealed class ChangeOutputTests
         );
     }
 
+    // ERROR_DISK_FULL and ENOSPC.
     [Fact]
-    public async Task Output_to_a_full_disk_is_an_error_instead_of_a_crash()
+    public Task Output_to_a_full_disk_is_an_error_instead_of_a_crash() =>
+        ExpectErrorAsync(new("No space left on device", OperatingSystem.IsWindows() ? 112 : 28), "its disk is full");
+
+    // EIO.
+    [Fact]
+    public Task Output_to_a_closed_terminal_is_an_error_instead_of_a_crash() =>
+        ExpectErrorAsync(new("Input/output error", 5), "Input/output error");
+
+    private static async Task ExpectErrorAsync(IOException failure, string message)
     {
-        await using var output = new FullDisk();
+        await using var output = new FailingWriter(failure);
         await using var error = new StringWriter();
         var terminal = new Terminal
         {
@@ -38,16 +47,13 @@ public sealed class ChangeOutputTests
         };
 
         Assert.Equal(1, await GraftProgram.RunAsync(["help", "changes"], terminal));
-        Assert.Contains("its disk is full", error.ToString(), StringComparison.Ordinal);
+        Assert.Contains(message, error.ToString(), StringComparison.Ordinal);
     }
 
-    private sealed class FullDisk : TextWriter
+    private sealed class FailingWriter(IOException failure) : TextWriter
     {
-        // ERROR_DISK_FULL and ENOSPC.
-        private static readonly int NoSpace = OperatingSystem.IsWindows() ? 112 : 28;
-
         public override Encoding Encoding => Encoding.UTF8;
 
-        public override void Write(char value) => throw new IOException("No space left on device", NoSpace);
+        public override void Write(char value) => throw failure;
     }
 }

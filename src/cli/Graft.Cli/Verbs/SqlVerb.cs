@@ -91,6 +91,12 @@ internal static class SqlVerb
             }
         }
 
+        // A signal that also ends the writer of the pipe makes a truncated script look complete.
+        if (!session.IsOver)
+        {
+            cancellation.ThrowIfCancellationRequested();
+        }
+
         if (line.Length > 0)
         {
             await ProcessLineAsync();
