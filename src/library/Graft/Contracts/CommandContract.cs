@@ -91,6 +91,14 @@ internal sealed class CommandContract
         return stripped;
     }
 
+    /// <summary>Returns a phrase about a removed kind or enum member that a command uses, or null.</summary>
+    internal string? FindRemovedUse(ReadOnlySpan<byte> command)
+    {
+        var scanner = new CommandScanner(command);
+        scanner.Scan(this);
+        return scanner.RemovedUse;
+    }
+
     private static JsonShape? ReadNames(BinaryReader reader)
     {
         int count = (int)Math.Min(reader.Read7BitEncodedInt(), reader.BaseStream.Length);

@@ -33,6 +33,9 @@ internal ref struct CommandScanner
         _reader = new Utf8JsonReader(command, CommandContract.ReaderOptions);
     }
 
+    /// <summary>Why the command is unreadable, if it uses a kind or an enum member that was removed.</summary>
+    internal string? RemovedUse { readonly get; private set; }
+
     private readonly string Place =>
         _property is { } at ? at.Owner.Describe("property", at.Member.Name) : "the command";
 
@@ -193,7 +196,8 @@ internal ref struct CommandScanner
         // An enum can hold any number, but this one may have belonged to a removed member.
         if (shape.Removed.Count > 0 && (isFlags ? undefinedBits != 0 : !isDefined))
         {
-            _unreadable ??= $"has no member of {shape.Name} with the number {n}";
+            RemovedUse ??= $"has no member of {shape.Name} with the number {n}";
+            _unreadable ??= RemovedUse;
         }
 
         return EquivalentTypes.OfInteger(n) | JsonTypes.Enum;
@@ -273,6 +277,11 @@ internal ref struct CommandScanner
             _unreadable ??= unknown is null
                 ? $"requires a kind in {Place}, because {declared.Name} is abstract"
                 : $"doesn't know {declared.Describe("kind", unknown)}";
+            if (unknown is not null && declared.IsRemoved(unknown))
+            {
+                RemovedUse ??= $"has removed {declared.Describe("kind", unknown)}";
+            }
+
             _reader.Skip();
         }
         else

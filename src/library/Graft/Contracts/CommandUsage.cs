@@ -235,10 +235,12 @@ internal sealed class CommandUsage
             {
                 if (
                     shape.Properties[i] is { Default: { } value } property
-                    && (node.FindProperty(shape, i) ?? node.AddProperty(property.Name)) is { IsOmitted: true } used
+                    && (node.FindProperty(shape, i) ?? node.AddProperty(property.Name))
+                        is { IsOmitted: true, Default: null } used
                 )
                 {
-                    used.Default ??= value;
+                    used.Default = value;
+                    AdoptEnumMember(node, used, property);
                 }
             }
         }
@@ -291,6 +293,21 @@ internal sealed class CommandUsage
     {
         Change();
         return (shape.Kind == ShapeKind.Object ? ListNodes().Find(node => node.Shape == shape) : null) ?? new(shape);
+    }
+
+    // The JSON of an enum's default is only a number, which a later release may give to another member.
+    private static void AdoptEnumMember(UsedShape owner, UsedMember used, ShapeMember property)
+    {
+        if (
+            property.Shape is { Kind: ShapeKind.Enum } shape
+            && long.TryParse(property.Default, provider: null, out long number)
+        )
+        {
+            UsedShape node = used.Value ??= new(
+                used.Position < 0 ? null : owner.Shape!.Properties[used.Position].Shape
+            );
+            node.Numbers.AddRange(shape.Numbers.FindAll(each => each.Number == number && !node.Numbers.Contains(each)));
+        }
     }
 
     // The order depends only on the graph, so it is the same after a restore from a snapshot.

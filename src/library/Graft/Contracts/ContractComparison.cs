@@ -163,6 +163,12 @@ internal static class ContractComparison
 
         foreach ((long number, string name) in node.Numbers)
         {
+            // Several names may share a number, and any one that was recorded confirms the meaning.
+            if (shape.Numbers.Exists(value => value.Number == number && node.Numbers.Contains(value)))
+            {
+                continue;
+            }
+
             EnumValue moved = shape.Numbers.Find(value => value.Name == name && value.Number != number);
             EnumValue other = shape.Numbers.Find(value => value.Number == number);
             if (moved.Name is not null)
@@ -179,9 +185,8 @@ internal static class ContractComparison
                     yield return Missing(shape, "enum value", name, KeepName);
                 }
             }
-            else if (!shape.Numbers.Exists(value => value.Number == number && node.Numbers.Contains(value)))
+            else
             {
-                // Several names may share a number, and any one that was recorded confirms the meaning.
                 yield return new(
                     $"reads {shape.Describe("enum value", name)} as '{other.Name}'",
                     $"Give '{other.Name}' an unused number. If the member was only renamed, add "

@@ -22,6 +22,9 @@ internal sealed record GroupSettings
     /// <summary>The maximum command size, in bytes.</summary>
     internal int CommandBytesMax { get; init; } = 1 << 20;
 
+    /// <summary>The size limit for command contracts, which is the most that an entry can hold.</summary>
+    internal int ContractBytesMax { get; init; } = 1 << 20;
+
     /// <summary>
     /// The size in bytes at which a batch of in-memory entries for the state machine is full. The batch's last entry
     /// may exceed this size.

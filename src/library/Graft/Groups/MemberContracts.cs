@@ -60,7 +60,7 @@ internal sealed class MemberContracts(
         );
 
     // A contract that doesn't fit into an entry still ends the use of the previous leader's.
-    private byte[] LeaderRecord => _own!.Encoded.Length <= settings.CommandBytesMax ? _own.Encoded : [];
+    private byte[] LeaderRecord => _own!.Encoded.Length <= settings.ContractBytesMax ? _own.Encoded : [];
 
     private CommandReaders Readers
     {
@@ -110,7 +110,8 @@ internal sealed class MemberContracts(
                 services.Failure.ReportNotice(
                     settings.Group,
                     $"The description of the command types has {_own!.Encoded.Length} bytes and can't be recorded, so "
-                        + "the leader can't tell which commands this node can read. Raise CommandBytesMax."
+                        + "the leader can't tell which commands this node can read. "
+                        + "Raise SegmentBytes and LogCacheBytes."
                 );
             }
 

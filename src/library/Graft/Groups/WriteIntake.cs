@@ -74,7 +74,12 @@ internal sealed class WriteIntake : IResumingGroup
         byte hops = 0
     )
     {
-        ThrowIfTooLarge(command);
+        // Commands may be waiting for a contract, so their limits must not keep it out.
+        bool isContract = form is ContractCommand.Form or ContractCommand.LeaderForm;
+        if (!isContract || command.Length > _settings.ContractBytesMax)
+        {
+            ThrowIfTooLarge(command);
+        }
 
         // Check before counting the bytes, because nothing would subtract them again.
         cancellation.ThrowIfCancellationRequested();
@@ -90,7 +95,7 @@ internal sealed class WriteIntake : IResumingGroup
             return WriteOnceFormedAsync(form, command, options, _services.Clock.Now + timeout, hops, cancellation);
         }
 
-        if (Interlocked.Add(ref _queuedBytes, command.Length + 1) > _settings.QueuedBytesMax)
+        if (Interlocked.Add(ref _queuedBytes, command.Length + 1) > _settings.QueuedBytesMax && !isContract)
         {
             Interlocked.Add(ref _queuedBytes, -(command.Length + 1));
             ReportOverload();

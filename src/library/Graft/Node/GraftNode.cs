@@ -508,6 +508,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         {
             DefaultTimeout = _options.DefaultTimeout,
             CommandBytesMax = _options.CommandBytesMax,
+            ContractBytesMax = _options.CommandBytesLimit,
             SnapshotLogBytes = _options.SnapshotLogBytes,
             TrailingEntries = _options.TrailingEntries,
             CompareInterval = _options.CompareInterval,

@@ -263,6 +263,9 @@ public sealed class NodeOptions
     /// <remarks>Every node holds each command in memory, and later commands wait while a large one is sent.</remarks>
     public int CommandBytesMax { get; set; } = 1 << 20;
 
+    /// <summary>The highest valid value of <see cref="CommandBytesMax"/>.</summary>
+    internal int CommandBytesLimit => (int)Math.Min(7 << 20, Math.Min(LogCacheBytes / 8, SegmentBytes / 4) - 128);
+
     /// <summary>
     /// Gets or sets how many bytes the log grows before the node takes a snapshot. Must be positive. The actual
     /// threshold is the larger of this value and four times the size of the last snapshot. Under effects replication,

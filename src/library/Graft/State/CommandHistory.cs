@@ -67,9 +67,8 @@ internal sealed class CommandHistory
     internal void Verify()
     {
         const int ConflictsMax = 5;
-        if (Own is null || Own == _usage.Contract)
+        if (Own is null)
         {
-            // The leader passed this check before it appended its contract, and later facts are derived from it.
             return;
         }
 

@@ -199,10 +199,10 @@ internal sealed class CommandCodec<TCommand>
             _stripsFirst = isRead = TryRead(Contract.Strip(bytes, out _), _whole, out command, out reason);
         }
 
-        // The serializer would read the number of a removed enum member.
-        if (isRead && _shapes.HasRemovals && unreadable is not null)
+        // The serializer would read the number of a removed enum member. Whatever else it accepts is applied.
+        if (isRead && unreadable is not null && Contract.FindRemovedUse(bytes) is { } removed)
         {
-            (isRead, reason) = (false, $"The application {unreadable}.");
+            (isRead, reason) = (false, $"The application {removed}.");
         }
 
         return isRead && command is not null && !IsOfUnknownType(bytes);

@@ -64,6 +64,13 @@ internal static class DeclaredDefaults
         return defaults;
     }
 
+    /// <summary>Returns the JSON of an omitted parameter that declares no default, or null for any other.</summary>
+    /// <remarks>Such a parameter isn't required if the serializer may omit it.</remarks>
+    internal static byte[]? OfUndeclared(JsonPropertyInfo? property) =>
+        property is { IsRequired: false, Get: not null } && StrictJson.IsWithoutDefault(property)
+            ? Try(() => Serialize(ProbeValues.DefaultOf(property.PropertyType), property))
+            : null;
+
     /// <summary>Returns the names of the optional properties that get a new default each time, such as an ID.</summary>
     internal static string[] ListVarying(JsonTypeInfo type)
     {

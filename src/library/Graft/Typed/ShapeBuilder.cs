@@ -24,7 +24,10 @@ internal sealed class ShapeBuilder
             byte[]?[] defaults = info.Type.IsAbstract ? [] : DeclaredDefaults.Of(shape, info, sample: null);
             for (int i = 0; i < defaults.Length; i++)
             {
-                shape.Properties[i].Default = defaults[i] is { } json ? Encoding.UTF8.GetString(json) : null;
+                ShapeMember member = shape.Properties[i];
+                byte[]? json = defaults[i]
+                    ?? DeclaredDefaults.OfUndeclared(info.Properties.FirstOrDefault(each => each.Name == member.Name));
+                member.Default = json is null ? null : Encoding.UTF8.GetString(json);
             }
         }
     }

@@ -119,7 +119,8 @@ internal static class StrictJson
 
     /// <summary>Whether deserialization reads a property's value, instead of skipping it.</summary>
     internal static bool IsRead(JsonPropertyInfo property, JsonTypeInfo type) =>
-        property is not { Set: null, AssociatedParameter: null } || IsFilled(property, type);
+        property is not { Get: null, Set: null }
+        && (property is not { Set: null, AssociatedParameter: null } || IsFilled(property, type));
 
     // Whether a property without a setter is deserialized by populating the existing value.
     private static bool IsFilled(JsonPropertyInfo property, JsonTypeInfo type) =>

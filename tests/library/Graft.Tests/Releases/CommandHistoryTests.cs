@@ -119,6 +119,21 @@ public sealed class CommandHistoryTests
         });
 
     [Fact]
+    public void The_limits_for_commands_do_not_keep_a_contract_out_of_the_log() =>
+        MemoryCluster.Play(async world =>
+        {
+            world.Configure = static (_, options) => options.CommandBytesMax = 1 << 10;
+            AppRelease large = Build(new Wide<int>(1, 1, 1, 1, 1, 1, 1, 1));
+            var cluster = new ReleaseCluster(world);
+            await cluster.StartAsync(large);
+            await cluster.SendAsync("b", large.Commands[0]);
+            await cluster.TakeSnapshotsAsync("c");
+
+            Assert.True(large.Contract.Encoded.Length > 1 << 10);
+            Assert.Contains("'a' of Put", await cluster.DeployAsync("c", Plain), StringComparison.Ordinal);
+        });
+
+    [Fact]
     public void A_restored_backup_keeps_the_history() => Play(WithNote, async (cluster, world) =>
         {
             await cluster.SendAsync("a", WithNote.Additions[0]);
@@ -152,6 +167,7 @@ public sealed class CommandHistoryTests
         byte[] stored = Codec<Noted>().Write(new Noted("k", "n"));
 
         Assert.True(Codec<Lenient>().TryReadCommitted(stored, out _));
+        Assert.True(Codec<PartlyDeclared>().TryReadCommitted(stored, out _));
         Assert.Throws<RejectedException>(() => Codec<Lenient>().Admit("""{"key":"k","note":"n"}"""u8.ToArray()));
         Assert.False(Codec<Trimmed>().Admit("""{"key":"k","note":"n"}"""u8.ToArray()).IsEmpty);
     }
@@ -220,7 +236,13 @@ public sealed class CommandHistoryTests
             await story(cluster, world);
         });
 
+    internal sealed record Wide<T>(T A, long B, short C, byte D, uint E, ulong F, float G, decimal H);
+
     internal sealed record Redefaulted(string Key, string Note = "x");
+
+    [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
+    [GraftRemoved("other")]
+    internal sealed record PartlyDeclared(string Key);
 
     internal sealed record Sized(int Size, Old.Speed Speed);
 

@@ -85,6 +85,7 @@ internal static class ReleaseEdits
             ["add an initialized property"] = Works(Plain, Of<Tagged>(x => $"{x.Key} ", new Tagged("k"))),
             ["remove a property that was never set"] = Works(WithNote, Plain) with { IsIncompatible = true },
             ["insert a member into a string enum"] = Works(Value(Old.Color.Red), Value(New.Color.Red)),
+            ["move an alias of the last enum member"] = Works(Numbers(Old.Level.High), Numbers(New.Level.High)),
             ["add a flag"] = Works(Numbers(Old.Rights.All), Numbers(New.Rights.Read | New.Rights.Write)),
             ["change a list to an array"] = Works(Items<List<int>>([2, 1]), Items<int[]>([2, 1])),
             ["change a Guid to a string"] = Works(Value(Guid.AllBitsSet), Value($"{Guid.AllBitsSet}")),
@@ -220,6 +221,27 @@ internal static class ReleaseEdits
                 "'note'",
                 Declare
             ),
+            ["ignore a parameter"] = Refused(
+                NoteSet,
+                Of<Dropping>(x => $"{x.Key}", new Dropping("k")),
+                "Dropping",
+                "'note'",
+                Declare
+            ),
+            ["remove a default that commands rely on"] = Refused(
+                Of<Old.Omitting>(x => $"{x.Note}", new Old.Omitting()),
+                Of<Counting>(x => $"{x.Note}", new Counting(1)),
+                "Counting",
+                "'note'",
+                "Keep the previous default"
+            ),
+            ["renumber an enum's default"] = Refused(
+                Of<Sparse<Old.Speed>>(x => $"{x.Value}", new Sparse<Old.Speed>()),
+                Of<Sparse<Shifted>>(x => $"{x.Value}", new Sparse<Shifted>()),
+                "Shifted",
+                "'Slow'",
+                "at the end"
+            ),
             ["rename a property"] = Refused(Plain, Value("k"), "Box", "'key'", "[JsonPropertyName]"),
             ["add a required property"] = Refused(
                 Plain,
@@ -302,6 +324,19 @@ internal static class ReleaseEdits
     {
         [JsonIgnore]
         public string Note { get; init; } = "";
+    }
+
+    internal sealed record Dropping(string Key, [property: JsonIgnore] string Note = "");
+
+    internal sealed record Counting(
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] int Note
+    );
+
+    internal enum Shifted
+    {
+        Unknown,
+        Slow,
+        Fast,
     }
 
     internal sealed record Kept([property: JsonPropertyName("key")] string Id);
@@ -407,6 +442,13 @@ internal static class ReleaseEdits
             [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Note = null
         );
 
+        internal enum Level
+        {
+            Low,
+            High,
+            Last = High,
+        }
+
         internal union Key(bool, Put);
     }
 
@@ -438,6 +480,14 @@ internal static class ReleaseEdits
         internal sealed record Stop(int Id) : Job;
 
         internal sealed record Omitting(string? Note = "none");
+
+        internal enum Level
+        {
+            Low,
+            High,
+            Top,
+            Last = Top,
+        }
 
         internal union Key(bool, Put, string);
     }
