@@ -73,6 +73,43 @@ public sealed class MisreadSettingTests : IDisposable
         Assert.Contains("is empty", Refusal("", [command, flag, ""]), StringComparison.Ordinal);
 
     [Fact]
+    public void A_node_that_cannot_bootstrap_starts_with_an_empty_cluster() =>
+        Assert.True(Read("", ["start", "--no-bootstrap"], ("GRAFT_CLUSTER", "")).Seeds.IsDefault);
+
+    [Fact]
+    public void An_empty_context_variable_does_not_select_the_default_context()
+    {
+        const string Contexts = "context: live\ncontexts:\n  live:\n    cluster: a:1\n";
+        (string, string) empty = ("GRAFT_CONTEXT", "");
+
+        Assert.StartsWith("GRAFT_CONTEXT: the value", Refusal(Contexts, ["status"], empty), StringComparison.Ordinal);
+        Assert.Equal("live", Read(Contexts, ["status", "--context", "live"], empty).Settings.Context?.Value);
+        Assert.Null(Read(Contexts, ["status", "-c", "b:1"], empty).Settings.Context);
+    }
+
+    [Theory]
+    [InlineData("timeout: 1s", null, true)]
+    [InlineData("timeout: 1s", "timeout: 2s", true)]
+    [InlineData("timeout: 1s", "timeout: 1s", false)]
+    [InlineData("kind: ConfigMap\ndata: d", null, false)]
+    public void Settings_in_a_file_that_ends_with_yaml_are_not_ignored(string yaml, string? yml, bool isRefused)
+    {
+        string directory = Directory.CreateDirectory(Path.Join(_home, "graft")).FullName;
+        File.WriteAllText(Path.Join(directory, "config.yaml"), yaml);
+        if (yml is not null)
+        {
+            File.WriteAllText(Path.Join(directory, "config.yml"), yml);
+        }
+
+        var graft = new TestTerminal { Variables = { ["XDG_CONFIG_HOME"] = _home, ["GRAFT_CONFIG"] = "" } };
+
+        Exception? refused = Record.Exception(() => GraftProgram.Read(["status"], graft.Terminal));
+
+        Assert.Equal(isRefused, refused is not null);
+        Assert.True(refused is null || refused.Message.Contains("yaml' would be ignored", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void A_clients_token_does_not_silently_remove_a_nodes_secret() =>
         Assert.Contains(
             "the node would ignore secret-file, because of GRAFT_TOKEN",

@@ -52,6 +52,8 @@ public sealed class SettingsPageTests
                 string.Join(", ", SettingCatalog.ProtectiveFor(SettingUse.Nodes).Select(static each => $"`{each.Key}`"))
                     + ".",
                 "A node also refuses to start if a context or a client's credentials would hide one of them.",
+                "With `--no-bootstrap`, `cluster` may be empty. Graft doesn't read a default file whose name ends",
+                "with `.yaml`, and reports an error if it contains settings.",
                 "",
                 "Each entry below starts with the configuration key, the flag and the environment variable. Tokens",
                 "and passwords have no configuration key, because a configuration file must not contain secrets.",

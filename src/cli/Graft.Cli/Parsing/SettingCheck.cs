@@ -32,8 +32,29 @@ internal static class SettingCheck
         }
 
         SettingUse use = Settings.UseOf(typed);
+        if (ConfigFiles.Find(Find("--config")?.Value, machine, use) is (var defaultPaths, IsNamed: false))
+        {
+            Array.ForEach(defaultPaths, path => ThrowIfMisnamed(path, machine));
+        }
+
+        // Without another choice of a cluster, a command would fall back to the default context.
+        if (
+            use == SettingUse.Commands
+            && machine.Variable(SettingCatalog.Context.Variable) is ""
+            && (Find(SettingCatalog.Context.Flag) ?? Find(SettingCatalog.Cluster.Flag)) is null
+        )
+        {
+            throw Failure.Usage($"{SettingCatalog.Context.Variable}: the value is empty; set or unset it");
+        }
+
         foreach (Setting setting in SettingCatalog.ProtectiveFor(use))
         {
+            // Such a node needs no addresses and can't create a second cluster. The Debian service passes this flag.
+            if (setting == SettingCatalog.Cluster && Find("--no-bootstrap") is { Value: "1" })
+            {
+                continue;
+            }
+
             FoundSetting? found = Find(setting.Flag) ?? settings.Find(setting);
             if (found is null && machine.Variable(setting.Variable) is "")
             {
@@ -78,6 +99,33 @@ internal static class SettingCheck
         if (LiteralPath.FindProblem(path, ConfigFiles.HomeOf(terminal), allowsVariables: isFlag) is { } problem)
         {
             throw Failure.Usage($"{found.Source}: {problem}");
+        }
+    }
+
+    private static void ThrowIfMisnamed(string expected, Terminal terminal)
+    {
+        string other = Path.ChangeExtension(expected, ".yaml");
+        if (File.Exists(other) && HasOtherSettings(other, expected))
+        {
+            throw Failure.Usage(
+                $"the settings in '{ConfigFiles.Show(other, terminal)}' would be ignored, because Graft reads "
+                    + $"{Path.GetFileName(expected)}; rename the file, or select a file with --config"
+            );
+        }
+    }
+
+    // The file may belong to another tool, such as Kubernetes, or be the target of a link with the expected name.
+    private static bool HasOtherSettings(string path, string expected)
+    {
+        try
+        {
+            string text = ConfigFile.ReadText(path, path);
+            return ConfigFile.Parse(text, path) is not { Values.Count: 0, Contexts.Count: 0 }
+                && (!File.Exists(expected) || ConfigFile.ReadText(expected, expected) != text);
+        }
+        catch (FailureException)
+        {
+            return false;
         }
     }
 
