@@ -37,6 +37,8 @@ public sealed class StrictTextReaderTests
     [InlineData("utf-8", "6100", "contains a NUL character")]
     [InlineData("utf-16", "00DC0A00", "is not valid UTF-16;")]
     [InlineData("utf-16", "61", "is not valid UTF-16;")]
+    [InlineData("utf-16", "312C320A", "is UTF-8 text that was appended")]
+    [InlineData("utf-16", "312C32330D0A", "is UTF-8 text that was appended")]
     public void Undecodable_text_is_refused_with_its_line(string name, string end, string problem)
     {
         var encoding = Encoding.GetEncoding(name);
@@ -48,6 +50,14 @@ public sealed class StrictTextReaderTests
 
         Assert.StartsWith($"line 10,001 {problem}", refused.Message, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("ਪੰਜਾਬ")]
+    [InlineData("1,ਪ")]
+    [InlineData("ક્\u200Dષ")]
+    [InlineData("日本語上")]
+    public void UTF16_that_has_the_byte_of_a_line_feed_at_its_end_is_read(string text) =>
+        Assert.Equal(text, StrictTextReader.Decode([.. Encoding.Unicode.Preamble, .. Encoding.Unicode.GetBytes(text)]));
 
     private sealed class SlowPipe(byte[] content) : MemoryStream(content)
     {

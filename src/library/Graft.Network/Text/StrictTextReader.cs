@@ -32,6 +32,7 @@ internal sealed class StrictTextReader(Stream stream, string advice = "save the 
     private int _end;
     private long _line = 1;
     private bool _isAtEnd;
+    private uint _lastBytes;
 
     /// <summary>Whether a NUL is an ordinary character.</summary>
     internal bool AllowsNul { get; init; }
@@ -122,6 +123,11 @@ internal sealed class StrictTextReader(Stream stream, string advice = "save the 
     private static Encoding Strict(string name) =>
         Encoding.GetEncoding(name, EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);
 
+    // A line that is appended to a file from Windows PowerShell is valid UTF-16 if its length is even. It then reads as
+    // symbols or ideographs, and one final letter of Gurmukhi.
+    private static bool IsEndOfUtf8Line(uint bytes) =>
+        (bytes >> 24) >= ' ' && ((bytes >> 16) & 0xFF) >= ' ' && (bytes & 0x80FF) == '\n';
+
     // Returns false at the end of the text.
     private bool Fill()
     {
@@ -147,6 +153,16 @@ internal sealed class StrictTextReader(Stream stream, string advice = "save the 
                     text[..nul],
                     "contains a NUL character, so the text may be damaged, or UTF-16 without a byte order mark"
                 );
+            }
+
+            foreach (byte each in block[Math.Max(0, block.Length - sizeof(uint))..])
+            {
+                _lastBytes = (_lastBytes << 8) | each;
+            }
+
+            if (_isAtEnd && Encoding.WebName == "utf-16" && IsEndOfUtf8Line(_lastBytes))
+            {
+                throw Refuse(text, "is UTF-8 text that was appended to UTF-16");
             }
 
             (_start, _end, _line) = (0, count, _line + text.Count('\n'));

@@ -100,10 +100,13 @@ internal static class SqlEncoding
             );
     }
 
-    // Whether decoding would return the same bytes.
+    // Whether decoding would return the same bytes. ISO-2022 uses only ASCII bytes, after an escape character.
     private static bool IsPlain(ReadOnlySpan<byte> body, string? contentType) =>
         !body.Contains((byte)0)
-        && (Ascii.IsValid(body) || (Utf8.IsValid(body) && CharsetOf(contentType) is null))
+        && (
+            (Ascii.IsValid(body) && !body.Contains((byte)'\e'))
+            || (Utf8.IsValid(body) && CharsetOf(contentType) is null)
+        )
         && StrictTextReader.FromMark(body) is null
         && ScriptCheck.FindProblem(body) is null;
 

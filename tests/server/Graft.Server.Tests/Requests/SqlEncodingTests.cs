@@ -42,6 +42,15 @@ public sealed class SqlEncodingTests : IDisposable
         Assert.Equal(Sql, ReadFile(body, contentType));
     }
 
+    [Fact]
+    public void A_charset_that_uses_only_ASCII_bytes_is_decoded()
+    {
+        const string Japanese = "SELECT '日本'";
+        byte[] body = Encoding.GetEncoding("iso-2022-jp").GetBytes(Japanese);
+
+        Assert.Equal(Japanese, SqlEncoding.Read(body, "text/plain; charset=iso-2022-jp"));
+    }
+
     [Theory]
     [InlineData(Sql, "windows-1252", null, "line 2 is not valid UTF-8; convert the SQL to UTF-8, or specify its")]
     [InlineData(Sql, "windows-1252", "nonsense", "unknown encoding 'nonsense'; supported encodings include utf-8")]
