@@ -6,6 +6,7 @@ namespace Graft.Simulation.Tests;
 public sealed class MajorityTimesTests
 {
     private const long Now = 1000;
+    private const long PauseMax = 50;
 
     private readonly MajorityTimes _times = new();
 
@@ -15,6 +16,14 @@ public sealed class MajorityTimesTests
         Record(static time => (1, (ulong)time / 50));
 
         Assert.Equal(Now, ExcludedFrom(since: 0));
+    }
+
+    [Fact]
+    public void Only_a_part_of_a_long_pause_is_catch_up()
+    {
+        Record(static time => (1, (ulong)time / 500));
+
+        Assert.Equal(2 * PauseMax, ExcludedFrom(since: 0));
     }
 
     [Fact]
@@ -40,7 +49,7 @@ public sealed class MajorityTimesTests
         for (long time = 0; time <= Now; time += 10)
         {
             (ulong term, ulong stored) = backlogAt(time);
-            _times.RecordBacklog((new Term(term), new LogIndex(stored)), time);
+            _times.RecordBacklog((new Term(term), new LogIndex(stored)), time, PauseMax);
         }
     }
 }

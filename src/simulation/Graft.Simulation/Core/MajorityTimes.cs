@@ -24,13 +24,14 @@ internal sealed class MajorityTimes
 
     /// <summary>
     /// Records how much of a new leader's backlog a quorum has stored. The time between two advances of that index
-    /// under the same leader counts as catch-up.
+    /// under the same leader counts as catch-up, up to <paramref name="pauseMax"/>.
     /// </summary>
     /// <remarks>
     /// Each lost message pauses replication until the leader resends it, so the sum of the pauses grows with the
-    /// backlog and has no bound. A pause that hasn't ended still counts as time without a leader.
+    /// backlog and has no bound. A pause that hasn't ended, and the rest of a longer one, count as time without a
+    /// leader.
     /// </remarks>
-    internal void RecordBacklog((Term Term, LogIndex Stored)? backlog, long time)
+    internal void RecordBacklog((Term Term, LogIndex Stored)? backlog, long time, long pauseMax)
     {
         if (backlog is not { } after)
         {
@@ -42,7 +43,7 @@ internal sealed class MajorityTimes
         bool isSameTerm = _highest?.Term == after.Term;
         if (!isSameTerm || after.Stored > _highest!.Value.Stored)
         {
-            _catchUps.AddRange(isSameTerm && _advancedAt is { } from ? [(from, time)] : []);
+            _catchUps.AddRange(isSameTerm && _advancedAt is { } from ? [(Math.Max(from, time - pauseMax), time)] : []);
             (_highest, _advancedAt) = (after, time);
         }
     }

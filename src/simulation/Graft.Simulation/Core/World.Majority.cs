@@ -9,6 +9,9 @@ internal sealed partial class World
     // Generous, because campaigns fail more often with lossy, slow links and late timers and disks.
     private const int TimeoutsDuringFaults = 60;
 
+    // A leader resends a lost message after one timeout, so this allows for several losses in a row.
+    private const int TimeoutsPerAdvance = 5;
+
     // The number of consecutive checks after which a node that has recovered its lost data counts as healed. There are
     // four checks per election timeout.
     private const int ChecksToHeal = 40;
@@ -37,7 +40,7 @@ internal sealed partial class World
             }
         }
 
-        _majority.RecordBacklog(isLed ? null : FindBacklog(), _time);
+        _majority.RecordBacklog(isLed ? null : FindBacklog(), _time, TimeoutsPerAdvance * _t);
         long since = _majority.ExcludeCatchUp(_time - (TimeoutsDuringFaults * _t));
         if (!isLed && _majority.LedAt < since && HasIntactMajority(since))
         {
