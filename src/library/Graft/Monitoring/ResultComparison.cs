@@ -183,14 +183,18 @@ internal sealed class ResultComparison(NodeRuntime runtime, Endpoint endpoint, C
                 stopping
             );
 
-            // Release 0.6.0 rejects the method.
             if (reply.Status == ReplyStatus.Done)
             {
                 Record(peer, exchanges, reply.Body.Span);
-                for (int i = 0; i < exchanges.Length; i++)
-                {
-                    (exchanges[i].Sent, exchanges[i].Round) = (sent[i], _rounds);
-                }
+            }
+            else if (!IsUnknownMethod(reply))
+            {
+                return;
+            }
+
+            for (int i = 0; i < exchanges.Length; i++)
+            {
+                (exchanges[i].Sent, exchanges[i].Round) = (sent[i], _rounds);
             }
         }
         catch (CallException)
@@ -198,6 +202,12 @@ internal sealed class ResultComparison(NodeRuntime runtime, Endpoint endpoint, C
             // The next round sends the checksums again.
         }
     }
+
+    // Release 0.6.0 would reject a retry too. Once the peer is upgraded, it sends its own checksums.
+    private static bool IsUnknownMethod(CallReply reply) =>
+        reply.Status == ReplyStatus.Rejected
+        && FailureReply.TryRead(reply.Body.Span, out FailureReply failure)
+        && failure.Reason == RejectReason.Malformed;
 
     private static ReadOnlyMemory<byte> Encode(Exchange[] exchanges)
     {

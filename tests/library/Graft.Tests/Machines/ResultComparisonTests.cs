@@ -119,6 +119,27 @@ public sealed class ResultComparisonTests
         });
 
     [Fact]
+    public void An_idle_group_is_not_sent_again_to_a_peer_that_rejects_the_method() =>
+        Play(async world =>
+        {
+            int rejections = 0;
+            await world.StartThreeAsync();
+            foreach (GraftNode node in world.Nodes.Values)
+            {
+                node.Results.ListAssemblies = () =>
+                {
+                    rejections++;
+                    throw new RejectedException(RejectReason.Malformed, "Unknown method.");
+                };
+            }
+
+            await DivergeAsync(world, "b");
+            await world.World.DelayAsync(NodeMaintenance.Interval * 10);
+
+            Assert.InRange(rejections, 2, 4);
+        });
+
+    [Fact]
     public void A_release_with_other_types_is_not_compared() =>
         Play(async world =>
         {
