@@ -72,6 +72,13 @@ public sealed partial class JsonSnapshotTests
     public void A_field_fails_to_save() => AssertFails(() => Save((Balance: 5, Count: 1)), "is a field");
 
     [Fact]
+    public void A_collection_that_would_be_loaded_with_other_contents_fails_to_save()
+    {
+        AssertFails(() => Save(new Dictionary<int, Stack<int>> { [1] = new([1, 2]) }), "in reverse order");
+        AssertFails(() => Save(new PriorityQueue<int, int>([(1, 1)])), "is a priority queue");
+    }
+
+    [Fact]
     public void Generated_metadata_keeps_its_names_and_is_as_strict()
     {
         string Saved(Annotated state) => Save(state, SnapshotContext.Default.Annotated);

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -12,9 +14,20 @@ namespace Graft;
 /// </summary>
 internal sealed class JsonContract
 {
+    private static readonly Type[] Stacks =
+    [
+        typeof(Stack<>),
+        typeof(ConcurrentStack<>),
+        typeof(ImmutableStack<>),
+        typeof(IImmutableStack<>),
+    ];
+
     private JsonContract(JsonTypeInfo info) => Info = info;
 
     internal JsonTypeInfo Info { get; }
+
+    /// <summary>How System.Text.Json changes the values of this type whatever they contain, or null.</summary>
+    internal string? Defect { get; private init; }
 
     /// <summary>The object's members that may lose data. Other members are not checked.</summary>
     internal List<JsonMember> Members { get; } = [];
@@ -66,8 +79,13 @@ internal sealed class JsonContract
         }
 
         // Assume loss until the analysis is complete, because a recursive type looks up the contract being built.
-        var contract = new JsonContract(info) { MayLose = true };
+        var contract = new JsonContract(info) { MayLose = true, Defect = FindDefect(info) };
         known.Add(info.Type, contract);
+        if (contract.Defect is not null)
+        {
+            return contract;
+        }
+
         switch (info.Kind)
         {
             case JsonTypeInfoKind.Object:
@@ -86,6 +104,16 @@ internal sealed class JsonContract
         }
 
         return contract;
+    }
+
+    private static string? FindDefect(JsonTypeInfo info)
+    {
+        Type? generic = info is { Kind: not JsonTypeInfoKind.None, Type.IsGenericType: true }
+            ? info.Type.GetGenericTypeDefinition()
+            : null;
+        return generic == typeof(PriorityQueue<,>) ? "is a priority queue, whose elements are not deserialized"
+            : Array.IndexOf(Stacks, generic) >= 0 ? "is a stack, which is deserialized in reverse order"
+            : null;
     }
 
     private void AddMembers(Dictionary<Type, JsonContract> known)

@@ -37,6 +37,11 @@ internal sealed class JsonRoundTripChecker(JsonTypeInfo declared)
 
     private string? Find(object sent, object? read, JsonContract contract, string path)
     {
+        if (contract.Defect is { } defect)
+        {
+            return $"{(path.Length == 0 ? "The value" : path)} {defect}. Use a list or an array instead.";
+        }
+
         if (!contract.IsObject)
         {
             return contract.Element is { } element ? FindWithin(sent, read, element, path) : null;
