@@ -53,6 +53,10 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
             await RunTransactionsAsync(GraftCommand.Program);
         }
 
+        string diagnosis = (await _nodes.ExpectAsync(0, "doctor", "-c", _nodes.Addresses[0])).Out;
+        Assert.Contains("upgrade step \"HTTP and gRPC clients\"", diagnosis, StringComparison.Ordinal);
+        Assert.DoesNotContain("couldn't read", diagnosis, StringComparison.Ordinal);
+
         // Two nodes are upgraded and rolled back. The new rules must then wait until both have been upgraded again.
         (int, string)[] steps = [(0, current), (1, current), (1, released), (0, released), (2, current), (1, current)];
         foreach ((int at, string program) in steps)

@@ -159,6 +159,30 @@ internal sealed class NodeHttp : IDisposable
         }
     }
 
+    /// <summary>Downloads one node's page, such as <c>metrics</c>, within the command's timeout.</summary>
+    /// <exception cref="FailureException">The response is an error, or is late or incomplete.</exception>
+    internal static async Task<string> ReadTextAsync(
+        Invocation run,
+        NodeAddress node,
+        string path,
+        CancellationToken cancellation
+    )
+    {
+        using var deadline = new CancellationTokenSource(run.Timeout, run.Terminal.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, deadline.Token);
+        using var http = new NodeHttp(run, [node]);
+        using HttpResponseMessage response = await http.SendAsync(HttpMethod.Get, path, null, either.Token);
+        try
+        {
+            return await response.Content.ReadAsStringAsync(either.Token);
+        }
+        catch (Exception broken)
+            when (broken is HttpRequestException or IOException || deadline.IsCancellationRequested)
+        {
+            throw new FailureException(http.Broken(broken, Outcome.None));
+        }
+    }
+
     /// <summary>Creates the failure for a connection that broke mid-transfer.</summary>
     internal Failure Broken(Exception broken, Outcome outcome) =>
         new(

@@ -54,7 +54,11 @@ internal static class ClusterChecks
             OfferedVersion = GraftVersion.Text,
             CommandSuffix = run.Seeds.CommandSuffix,
         };
+        UpgradeEvidence? evidence = await UpgradeEvidence.CollectAsync(run, connection, view, facts, cancellation);
+        List<Check> steps = evidence is null ? [] : UpgradeSteps.Find(evidence);
+        facts = facts with { HasUpgradeSteps = steps.Exists(static each => each.Level != CheckLevel.Ok) };
         checks.Add(HealthReport.Evaluate(facts).Conditions);
+        steps.ForEach(each => checks.Add(each.Level, each.Text, each.Advice, each.Run));
         SettingNotes.Add(checks, facts);
 
         // Only nodes with an SQL database report a time zone.

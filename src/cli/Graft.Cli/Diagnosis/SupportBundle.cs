@@ -65,7 +65,7 @@ internal sealed class SupportBundle(Redactor redactor)
                 {
                     try
                     {
-                        string text = await FetchAsync(run, node.Address, path, cancellation);
+                        string text = await NodeHttp.ReadTextAsync(run, node.Address, path, cancellation);
                         lock (_files)
                         {
                             Add($"{folder}/{file}", path == "status" ? WithoutFailures(text) : text);
@@ -126,20 +126,6 @@ internal sealed class SupportBundle(Redactor redactor)
             await using Stream entry = await archive.CreateEntry(name).OpenAsync();
             await entry.WriteAsync(Encoding.UTF8.GetBytes(text));
         }
-    }
-
-    private static async Task<string> FetchAsync(
-        Invocation run,
-        NodeAddress node,
-        string path,
-        CancellationToken cancellation
-    )
-    {
-        using var bound = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        bound.CancelAfter(run.Timeout);
-        using var http = new NodeHttp(run, [node]);
-        using HttpResponseMessage response = await http.SendAsync(HttpMethod.Get, path, null, bound.Token);
-        return await response.Content.ReadAsStringAsync(bound.Token);
     }
 
     // SQLite error messages can quote users' statements.

@@ -36,6 +36,9 @@ internal sealed record ClusterFacts(Membership Membership, IReadOnlyList<MemberF
     /// <summary>The release to which the operator may want to upgrade, or empty.</summary>
     internal string OfferedVersion { get; init; } = "";
 
+    /// <summary>Whether the observer lists steps that the operator must take before that upgrade.</summary>
+    internal bool HasUpgradeSteps { get; init; }
+
     /// <summary>The text that points a suggested command at this cluster, such as <c> -c host:port</c>.</summary>
     internal string CommandSuffix { get; init; } = "";
 

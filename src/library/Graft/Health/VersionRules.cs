@@ -82,14 +82,16 @@ internal static class VersionRules
         // The switch to new SQL rules doesn't wait for witnesses.
         string last = facts.Reports.Exists(static each => each.Vitals.IsWitness) ? "node other than a witness" : "node";
         int done = facts.Reports.Count - older.Count;
+        string after = facts.HasUpgradeSteps ? " after the steps below" : "";
 
         // An earlier change of the SQLite library or of the SQL rules must finish first.
         bool isSettled = done > 0 || !facts.Reports.Exists(static each => each.Vitals.Library.Length > 0);
         yield return isSound && isSettled && facts.Default.View is { IsChanging: false }
             ? Upgrade.Ok(
                 done == 0
-                    ? $"the cluster is ready for a rolling upgrade to graft {offered}, one node at a time"
-                    : $"the upgrade to graft {offered} can continue: {done} of {facts.Reports.Count} nodes upgraded",
+                    ? $"the cluster is ready for a rolling upgrade to graft {offered}{after}, one node at a time"
+                    : $"the upgrade to graft {offered} can continue{after}: "
+                        + $"{done} of {facts.Reports.Count} nodes upgraded",
                 $"until the last {last} is upgraded, "
                     + $"you can roll back by reinstalling graft {older[0].Vitals.Version}. "
                     + "After that, the only way to roll back is to restore a backup, so make one now",
@@ -151,7 +153,8 @@ internal static class VersionRules
         }
     }
 
-    private static List<ClusterFacts.Report> FindOlder(ClusterFacts facts, string release) =>
+    /// <summary>Returns the members that report an earlier release than the given one.</summary>
+    internal static List<ClusterFacts.Report> FindOlder(ClusterFacts facts, string release) =>
         facts.Reports.FindAll(each =>
             Version.TryParse(each.Vitals.Version, out Version? runs)
             && Version.TryParse(release, out Version? other)
