@@ -14,6 +14,7 @@ internal sealed class LongestFirst()
         nameof(SessionTests),
         nameof(EmergencyTests),
         nameof(LostClusterTests),
+        nameof(ProductionGuideTests),
         nameof(PageTests),
         nameof(TutorialTests),
         nameof(Programs.ShrinkingTests),

@@ -5,8 +5,8 @@ using Graft.Testing;
 namespace Graft.EndToEnd.Tests;
 
 /// <summary>
-/// Simulates the cluster of docs/operations/three-machines.md. Each machine is a directory with its own <c>/etc</c> and
-/// <c>/var/lib</c>, and <c>systemctl</c> runs the unit's command.
+/// Simulates the machines of a deployment guide, by default docs/operations/three-machines.md. Each machine is a
+/// directory with its own <c>/etc</c> and <c>/var/lib</c>, and <c>systemctl</c> runs the unit's command.
 /// </summary>
 internal sealed partial class ThreeMachines : IAsyncDisposable
 {
@@ -21,6 +21,8 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         graft() { eval "$GRAFT_PROGRAM"' "$@"'; }
         chown() { test -e "${@: -1}"; }
         install() { mkdir -p "${@: -1}"; }
+        useradd() { :; }
+        rsync() { test -e "$2"; }
 
         """;
 
@@ -34,6 +36,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
     private readonly CancellationTokenSource _bound;
     private readonly string _root = Directory.CreateTempSubdirectory("graft-machines-").FullName;
     private readonly string[] _addresses = [.. Enumerable.Range(0, Count).Select(_ => $"{FreePorts.Reserve()}")];
+    private readonly string[] _sites = [.. Enumerable.Range(0, Count).Select(_ => $"{FreePorts.Reserve()}")];
     private readonly ExampleProcess?[] _services = new ExampleProcess?[Count];
 
     internal ThreeMachines()
@@ -46,11 +49,18 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             Directory.CreateDirectory(PathOn(machine, "/mnt/safe"));
         }
 
+        Directory.CreateDirectory($"{_root}/backups");
         File.WriteAllText($"{_root}/password", Password);
     }
 
     /// <summary>Returns a machine's arguments of <c>graft run</c>, for the service named site.</summary>
     internal Func<int, string[]>? Site { get; init; }
+
+    /// <summary>The program that embeds a node and its systemd unit, for the service named app.</summary>
+    internal (string Program, string Unit)? Application { get; init; }
+
+    /// <summary>The directory for the pages' <c>/backups/graft</c>, which all machines share.</summary>
+    internal string Archive => $"{_root}/archive";
 
     /// <summary>The timeout of <c>graft</c> commands. A command that finds no quorum takes this long.</summary>
     internal string CommandTimeout { get; init; } = "15s";
@@ -95,7 +105,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         {
             if (lines[0].StartsWith("#!", StringComparison.Ordinal))
             {
-                await TypeAsync(0, string.Join('\n', lines).Replace("/var/backups", _root, StringComparison.Ordinal));
+                await TypeAsync(0, string.Join('\n', lines));
                 continue;
             }
 
@@ -128,7 +138,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         Directory.Delete(PathOn(machine, "/var/lib/graft"), recursive: true);
     }
 
-    /// <summary>Kills all nodes, and deletes everything that they have except <c>/mnt/safe</c>.</summary>
+    /// <summary>Kills all nodes, and deletes everything that they have except <c>/mnt/safe</c> and the backups.</summary>
     internal async Task LoseAllAsync()
     {
         foreach (int machine in Enumerable.Range(0, Count))
@@ -136,6 +146,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             await (_services[machine]?.DisposeAsync() ?? ValueTask.CompletedTask);
             _services[machine] = null;
             await TypeAsync(machine, "rm -rf /etc/graft /etc/default/graft /var/lib/graft /var/lib/site /srv/site");
+            await TypeAsync(machine, "rm -rf /var/lib/app");
         }
     }
 
@@ -148,7 +159,12 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         string[] words = line.Split(' ');
         if (words[0] == "systemctl")
         {
-            Assert.Equal(Site is null ? "graft" : "site", words[^1]);
+            Assert.Equal(
+                Application is not null ? "app"
+                    : Site is not null ? "site"
+                    : "graft",
+                words[^1]
+            );
             await ServeAsync(machine, words[1]);
             return "";
         }
@@ -192,6 +208,19 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
 
     private async Task<ExampleProcess> StartAsync(int machine)
     {
+        if (Application is var (program, service))
+        {
+            ILookup<string, string[]> lines = Here(machine, service)
+                .Split('\n')
+                .Select(static line => line.Split('=', 3))
+                .ToLookup(static parts => parts[0], static parts => parts[1..]);
+            return ExampleProcess.Start(
+                program,
+                lines["ExecStart"].Single()[0].Split(' ').Skip(1),
+                [.. lines["Environment"].Select(static pair => (pair[0], pair[1])), .. NoSystemRoots]
+            );
+        }
+
         if (Site is not null)
         {
             Directory.CreateDirectory(PathOn(machine, "/srv/site"));
@@ -290,7 +319,10 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
     {
         string here = OwnPath().Replace(line, match => PathOn(machine, match.Value));
         here = Address().Replace(here, match => _addresses[match.Groups["machine"].Value[0] - '1']);
-        here = here.Replace(" /backups/graft", $" {_root}/archive", StringComparison.Ordinal);
+        here = here.Replace(" /backups/graft", $" {Archive}", StringComparison.Ordinal)
+            .Replace("/var/backups", $"{_root}/backups", StringComparison.Ordinal)
+            .Replace("0.0.0.0:4101", _addresses[machine], StringComparison.Ordinal)
+            .Replace("127.0.0.1:8000", _sites[machine], StringComparison.Ordinal);
         here = Host().Replace(here, "127.0.0.1");
         return here.Replace(
             "graft user add root admin",
@@ -302,14 +334,14 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
     private string PathOn(int machine, string path) => $"{_root}/m{machine + 1}{path}";
 
     [GeneratedRegex(
-        "/(etc|var/lib|srv|mnt)/(graft|default|site|safe)",
+        "/(etc|var/lib|srv|mnt)/(graft|default|site|app|safe)",
         RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: 10_000
     )]
     private static partial Regex OwnPath();
 
     [GeneratedRegex(
-        @"10\.0\.0\.(?<machine>[1-3]):8080",
+        @"10\.0\.0\.(?<machine>[1-3]):(8080|4000|4101)",
         RegexOptions.ExplicitCapture,
         matchTimeoutMilliseconds: 10_000
     )]

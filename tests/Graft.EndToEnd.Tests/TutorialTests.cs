@@ -22,7 +22,11 @@ public sealed partial class TutorialTests
     /// <summary>
     /// Queues a page's commands, each transformed by <paramref name="change"/>, and writes its files.
     /// </summary>
-    internal static void Type(PageSession session, string page, Func<string, string> change)
+    /// <param name="session">The session.</param>
+    /// <param name="page">The page's path.</param>
+    /// <param name="change">Transforms a command.</param>
+    /// <param name="until">The beginning of the last command, or null for all commands.</param>
+    internal static void Type(PageSession session, string page, Func<string, string> change, string? until = null)
     {
         foreach (MarkdownBlock block in MarkdownBlock.Of(File.ReadAllText(Path.Join(SourceTree.Root, page))))
         {
@@ -38,24 +42,39 @@ public sealed partial class TutorialTests
             foreach (PageCommand command in PageCommand.Of(block))
             {
                 session.Type(command with { Text = change(command.Text) });
+                if (until is not null && command.Text.StartsWith(until, StringComparison.Ordinal))
+                {
+                    return;
+                }
             }
         }
     }
 
-    private static async Task AssertAsync(string page)
+    /// <summary>Runs a page's commands, up to the one that begins with <paramref name="until"/>, if any.</summary>
+    internal static Task RunAsync(PageSession session, string page, string? until, CancellationToken cancellation)
     {
-        using CancellationTokenSource bound = HangLimit.Start();
-        using var session = new PageSession();
         session.ForbidNewBuildServers();
 
         // The repository is already built, and other tests use its output.
         session.Environment["BuildProjectReferences"] = "false";
 
         // Building the packages takes a minute and NuGetPackageTests covers it, so use project references here.
-        Type(session, page, static text => Package().Replace(text, static add => Reference(add.Groups["name"].Value)));
-        await session.AssertAsync(bound.Token);
+        Type(
+            session,
+            page,
+            static text => Package().Replace(text, static add => Reference(add.Groups["name"].Value)),
+            until
+        );
+        return session.AssertAsync(cancellation);
 
         static string Reference(string name) => $"add reference $GRAFT/{SourceTree.FolderOf(name)}/{name}.csproj";
+    }
+
+    private static async Task AssertAsync(string page)
+    {
+        using CancellationTokenSource bound = HangLimit.Start();
+        using var session = new PageSession();
+        await RunAsync(session, page, until: null, bound.Token);
     }
 
     [GeneratedRegex(

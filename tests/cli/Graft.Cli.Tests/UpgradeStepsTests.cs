@@ -109,8 +109,8 @@ public sealed class UpgradeStepsTests
         var members = Membership.Of([.. Enumerable.Range(1, nodes.Length).Select(static id => (ulong)id)]);
         var cluster = new ClusterFacts(
             members,
-            [.. members.Members.Select((member, at) => new MemberFacts(member, $"n{at + 1}", IsUp: true, nodes[at]))],
-            new GroupFacts(GroupId.Default, View: null)
+            [.. nodes.Select((vitals, at) => new MemberFacts(members.Members[at], $"n{at + 1}", IsUp: true, vitals))],
+            new GroupFacts(GraftNode.DefaultGroup, View: null)
         );
         return new UpgradeEvidence(cluster, cluster.Reports) { Exposed = cluster.Reports };
     }
