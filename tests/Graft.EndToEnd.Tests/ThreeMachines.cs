@@ -138,7 +138,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         Directory.Delete(PathOn(machine, "/var/lib/graft"), recursive: true);
     }
 
-    /// <summary>Kills all nodes, and deletes everything that they have except <c>/mnt/safe</c> and the backups.</summary>
+    /// <summary>Kills all nodes, and deletes all their files except <c>/mnt/safe</c> and the backups.</summary>
     internal async Task LoseAllAsync()
     {
         foreach (int machine in Enumerable.Range(0, Count))
