@@ -77,6 +77,22 @@ public sealed class UpgradeStepsTests
         Assert.NotNull(HelpTopics.Find(UpgradeSteps.Topic));
     }
 
+    [Theory]
+    [InlineData("+site.db", "", false)]
+    [InlineData("+site.db/-queue.db", "", true)]
+    [InlineData("+site.db", "+media", true)]
+    public void An_application_must_select_its_backup_if_it_has_more_than_one_database(
+        string databases,
+        string directories,
+        bool isListed
+    ) =>
+        Assert.Equal(
+            isListed,
+            UpgradeSteps
+                .Find(Of(Server with { ProgramDatabases = databases, ProgramRoots = directories }))
+                .Exists(static each => each.Text.Contains("Select what to back up", StringComparison.Ordinal))
+        );
+
     [Fact]
     public void Evidence_that_could_not_be_read_is_a_warning()
     {

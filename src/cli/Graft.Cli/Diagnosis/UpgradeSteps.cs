@@ -43,7 +43,8 @@ internal static class UpgradeSteps
                     : null
         ),
         new("Check size limits", "upgraded nodes create no database with such a limit, so raise it", static seen =>
-            ReplicatedSettings.MaxSizeOfNew.Read(seen.Older[0].Vitals) is { } text
+            seen.Cluster.Vitals.Select(ReplicatedSettings.MaxSizeOfNew.Read).OfType<string>().FirstOrDefault()
+                is { } text
             && SettingSyntax.Size.TryParse(text, null) is > 0L and < DatabaseLifecycle.SizeLimitMin
                 ? $"default-max-size is only {text}"
                 : null
@@ -54,6 +55,8 @@ internal static class UpgradeSteps
             static seen =>
                 seen.Cluster.HasNamedDatabases ? "the cluster has named databases"
                 : seen.Older.Any(static each => each.Vitals.ProgramRoots.Length > 0) ? "the cluster replicates files"
+                : seen.Older.Any(static each => each.Vitals.ProgramDatabases.Contains('/', StringComparison.Ordinal))
+                    ? "the application has several databases"
                 : null
         ),
         new(
@@ -146,7 +149,7 @@ internal static class UpgradeSteps
     private static string? Using(UpgradeEvidence seen, params string[] prefixes) =>
         Array.FindAll(prefixes, prefix => seen.Routes.Any(route => route.StartsWith(prefix, StringComparison.Ordinal)))
             is [_, ..] used
-            ? $"clients have used {string.Join(", ", used.Select(static each => each.TrimEnd('.')))}"
+            ? $"clients or the console have used {string.Join(", ", used.Select(static each => each.TrimEnd('.')))}"
             : null;
 
     /// <summary>A step or a section of the checklist.</summary>
