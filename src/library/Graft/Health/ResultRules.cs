@@ -19,7 +19,8 @@ internal static class ResultRules
         HealthQuestion.Write,
         "Two nodes that run the same build of an application returned different results for the same log entries. "
             + "All nodes keep serving.",
-        "[Make the state machine deterministic](embedded-nodes.md#result-comparison), and replace the diverged node."
+        "[Make the state machine deterministic](../reference/embedded-nodes.md#result-comparison), and replace the "
+            + "diverged node."
     );
 
     internal static readonly RuleSet Rules = new(Evaluate, [Results]);
