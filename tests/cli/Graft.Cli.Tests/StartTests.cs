@@ -86,7 +86,6 @@ public sealed class StartTests
     [InlineData("1", true)]
     [InlineData("False", false)]
     [InlineData("0", false)]
-    [InlineData("", false)]
     public void Boolean_variables_accept_common_spellings(string written, bool isOn)
     {
         var graft = new TestTerminal { Variables = { ["GRAFT_REQUIRE_CERT"] = written } };

@@ -23,7 +23,7 @@ public sealed class UpgradeStepsTests
         ["Add TLS or opt out"] = (Of(Server, Server with { CertificateExpires = null }), "n2 is reachable"),
         ["Add a secret or opt out"] = (Of(Embedded, Embedded) with { IsAnonymous = true }, "n1, n2 are reachable"),
         ["Configure host names"] = (Of(Server, With("database-named-by-host", "shop")), "shop.DOMAIN"),
-        ["Check size limits"] = (Of(With("default-max-size", "500")), "only 500"),
+        ["Check size limits"] = (Of(With("default-max-size", "4KiB")), "only 4KiB"),
         ["Select what to back up"] = (Of(With("databases-bytes", "8192")), "named databases"),
         ["Check what reads your backups"] = (Of(With("archive-encryption", "on")), "archive key"),
         ["Give every node the archive key"] = (

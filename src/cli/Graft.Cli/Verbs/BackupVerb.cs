@@ -57,8 +57,9 @@ internal static class BackupVerb
                 "responsive node takes to copy its data. With --partial, an explicit --timeout",
                 "also limits each group's snapshot.",
                 "If a key is configured, the backup is encrypted, and the temporary directory",
-                "must have space for the data. --all then creates one file instead of a directory,",
-                "and includes the users and tokens if you are an administrator or have the secret.",
+                "must have space for the data. --all then creates one file instead of a",
+                "directory, and includes the users and tokens if you are an administrator or have",
+                "the secret.",
             ],
         };
         return verbs.With(verb, async (run, cancellation) =>

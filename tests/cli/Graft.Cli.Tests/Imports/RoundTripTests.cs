@@ -21,7 +21,12 @@ public sealed class RoundTripTests(ImportServer server) : IClassFixture<ImportSe
 
         await ImportAsync("t.csv", await QueryAsync("--csv"));
         await ImportAsync("t.csv", await QueryAsync("--csv", "--no-header"), "--no-header");
-        await ImportAsync("t.csv", await server.ShellAsync($".mode csv\n.separator ;\n{Select};"));
+        await ImportAsync(
+            "t.csv",
+            await server.ShellAsync($".mode csv\n.separator ;\n{Select};"),
+            "--decimal",
+            "point"
+        );
         await ImportAsync("t.tsv", await server.ShellAsync($".mode csv\n.separator \"\\t\"\n{Select};"));
     }
 
