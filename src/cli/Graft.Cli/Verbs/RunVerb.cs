@@ -129,7 +129,7 @@ internal static class RunVerb
                 "graft run --trial --database db.sqlite3 --listen :8000=8001 \\",
                 "    -- gunicorn -b 127.0.0.1:8001 mysite.wsgi",
                 "graft run --database db.sqlite3 --files media --listen :8000=8001 \\",
-                "    -c 10.0.0.1:4000,10.0.0.2:4000,10.0.0.3:4000 --secret-file secret \\",
+                "    -c 10.0.0.1:4000,10.0.0.2:4000,10.0.0.3:4000 --config graft.yml \\",
                 "    -- gunicorn -b 127.0.0.1:8001 mysite.wsgi",
             ],
             Remarks =
