@@ -17,6 +17,7 @@ internal sealed class ExtraLines(string?[] header, (long Line, string?[] Cells)?
     private static readonly string[] TotalLabels = ["total", "totals", "grand total", "sum"];
 
     private readonly string[] _names = [.. header.Select(NameOf)];
+    private readonly HashSet<string> _nameSet = new(header.Select(NameOf), StringComparer.OrdinalIgnoreCase);
     private bool _followsHeader = true;
 
     /// <summary>The number of records that were skipped.</summary>
@@ -61,20 +62,24 @@ internal sealed class ExtraLines(string?[] header, (long Line, string?[] Cells)?
             }
         }
 
-        return
-            first is { Cells: var words }
-            && words
-                .Where(
-                    (word, column) =>
-                        below[column].IsNumeric && counts[column] >= NumbersMin && IsName(word, words[0] is null)
-                )
-                .Any()
+        if (first is not { Cells: var words })
+        {
+            return null;
+        }
+
+        // A row of units may have only dashes. Next to other values, a marker is a missing number.
+        bool isUnits =
+            words[0] is null
+            && Array.TrueForAll(words, static word => string.IsNullOrEmpty(word) || MissingValue.IsMarker(word));
+        return words
+            .Where((word, column) => below[column].IsNumeric && counts[column] >= NumbersMin && IsName(word))
+            .Any()
             ? first
             : null;
 
-        static bool IsName(string? word, bool isUnit) =>
+        bool IsName(string? word) =>
             word is { Length: > 0 }
-            && (isUnit || (!MissingValue.IsMarker(word) && WrittenValue.Infinity(word) is null));
+            && (isUnits || (!MissingValue.IsMarker(word) && WrittenValue.Infinity(word) is null));
     }
 
     /// <summary>Returns the records that are data.</summary>
@@ -205,7 +210,7 @@ internal sealed class ExtraLines(string?[] header, (long Line, string?[] Cells)?
     // Numbers in a header, such as 0, 1 and 2, are also ordinary values.
     private bool IsReordered(string?[] cells) =>
         cells.Length == _names.Length
-        && Array.TrueForAll(cells, cell => _names.Contains(NameOf(cell), StringComparer.OrdinalIgnoreCase))
-        && Array.TrueForAll(_names, name => cells.Select(NameOf).Contains(name, StringComparer.OrdinalIgnoreCase))
+        && Array.TrueForAll(cells, cell => _nameSet.Contains(NameOf(cell)))
+        && _nameSet.SetEquals(cells.Select(NameOf))
         && Array.TrueForAll(_names, static name => name.Length > 0 && !NumberText.LooksLikeNumber(name));
 }

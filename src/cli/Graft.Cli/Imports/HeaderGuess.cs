@@ -68,7 +68,7 @@ internal static class HeaderGuess
         string? doubt =
             looksLikeNames && value is not null ? $"'{value}' looks like data, but other cells look like column names"
             : existingColumns.Count > 0 ? null
-            : value is not null && IsSeries(numbers, first, second, rest) ? "its numbers form a series"
+            : value is not null && IsSeries(first, second, rest) ? "its numbers form a series"
             : value is null && !looksLikeNames && numbers is [var year] && rest[year].HasValues && first[0] is not null
                 ? $"'{first[year]}' may be a year or a value"
             : null;
@@ -91,15 +91,20 @@ internal static class HeaderGuess
             is not null;
 
     // Whether the first record counts like a header, as in 0, 1, 2 or 10, 20, 30, and the second one doesn't. Two
-    // numbers count by chance, unless they are years or stand above fractions.
-    private static bool IsSeries(List<int> columns, string?[] first, string?[] second, IReadOnlyList<ColumnGuess> rest)
+    // numbers count by chance, unless they are years or stand above fractions, or one stands above text.
+    private static bool IsSeries(string?[] first, string?[] second, IReadOnlyList<ColumnGuess> rest)
     {
+        List<int> columns =
+        [
+            .. Enumerable.Range(0, first.Length).Where(at => first[at] is { } cell && NumberText.LooksLikeNumber(cell)),
+        ];
         return second.Length > 0
             && StepOf(first) is { } step
             && (columns.Count > 2 ? StepOf(second) is null : step == 1 && StepOf(second) != 1 && HasOtherKind());
 
         bool HasOtherKind() =>
-            columns.TrueForAll(at =>
+            columns.Exists(at => rest[at] is { HasValues: true, IsNumeric: false })
+            || columns.TrueForAll(at =>
                 IsYear(first[at]!) || rest[at].Stats.Type != "INTEGER" || rest[at].Stats.Others > 0
             );
 

@@ -76,6 +76,7 @@ test('A line that may not be a row is refused with its number', () => {
     ['id,name\n--,----\n1,a\n', /Line 2 only underlines/],
     ['Sales,January\n\nitem,n\nx,1\ny,2\n', /Line 3 looks like a header/],
     ['part,price\n,$\nx,1\ny,2\n', /Line 2 looks like a header/],
+    ['part,n\n,-\nx,3\ny,4\n', /Line 2 looks like a header/],
     ['part,n\nx,1\ny,2\nTotal,3\n', /Line 4 looks like a row of totals/],
     ['Staff,\nname,city\nada,london\n', /Line 1 has no names/],
     ['id\tt\ty\n1\t"a\t9\n2\tb\t8\n3\t12"\t7\n', /Line 2 starts a quoted field/],
@@ -86,6 +87,7 @@ test('A line that may not be a row is refused with its number', () => {
 
   assert.equal(readSheet('name,address\nann,"1 Main St\nSpringfield, IL"\n').rows.length, 1);
   assert.equal(readSheet('name,score\nann,N/A\nbob,5\ncy,7\n').rows.length, 3);
+  assert.equal(readSheet('boss,name,pay\n,ann,N/A\nann,bob,5\nann,cy,7\n').rows.length, 3);
 });
 
 test('A point before three digits between semicolons is refused for a numeric column', () => {

@@ -51,10 +51,11 @@ export function checkEntries([header, ...rows], separator, missing) {
 
   // A row of units has no first field, and may have only dashes.
   const at = rows.findIndex(({ fields }) => fields.some(isNumber) || fields.every(Boolean) || fields[0] === null);
+  const isUnits = rows[at]?.fields[0] === null && rows[at].fields.every(field => !field || missing.test(field));
   const isAboveNumbers = (/** @type {string | null} */ word, /** @type {number} */ column) => {
     const below = rows.slice(at + 1).flatMap(({ fields }) => fields[column] || []);
     const values = below.filter(field => !missing.test(field));
-    const isName = word && (rows[at].fields[0] === null || !(missing.test(word) || /^[-+]?inf/i.test(word)));
+    const isName = word && (isUnits || !(missing.test(word) || /^[-+]?inf/i.test(word)));
     return isName && values.length > 1 && values.every(isNumber);
   };
   if (at >= 0 && !rows[at].fields.some(isNumber) && rows[at].fields.some(isAboveNumbers)) {
