@@ -15,7 +15,7 @@ internal static class ArchiveErase
         "backups, dumps, safety copies, and copies of the archive",
         "versions and soft-deleted objects that the storage retains",
         "the nodes' logs until they are compacted, and the disks of nodes that are down or were removed",
-        "databases with other IDs that were copied or restored from it, or that it was restored from",
+        "databases in any cluster that were copied or restored from it, or that it was restored from",
         "the archived log of the default database, which contains only its name",
     ];
 

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Archive;
 
-/// <summary>Finds out, without a key, whether a cluster's archive is encrypted.</summary>
+/// <summary>Finds out whether a cluster's archive is encrypted, from names and headers alone.</summary>
 internal static class ArchiveEncryption
 {
     /// <summary>Returns the marker that is in effect, or null if there is none.</summary>
@@ -35,8 +35,45 @@ internal static class ArchiveEncryption
             return marker.IsOn;
         }
 
-        // Release 0.6.0 writes no markers, so the newest object decides. Tails are listed first, because a tail is
-        // deleted only after being sealed.
+        // Release 0.6.0 writes no markers, so the newest object decides.
+        return await FindNewestAsync(store, cluster, main, cancellationToken) is { } newest ? newest.KeyId != 0 : null;
+    }
+
+    /// <summary>Returns the key that the nodes last used, or null if encryption is off.</summary>
+    /// <exception cref="ArchiveException">That key is not in <paramref name="keys"/>, or a request failed.</exception>
+    internal static async Task<ArchiveKey?> FindKeyAsync(
+        IArchiveStore store,
+        ClusterId cluster,
+        GroupId main,
+        ArchiveKeys keys,
+        CancellationToken cancellationToken
+    )
+    {
+        EncryptionMarkerName? marker = await FindMarkerAsync(store, cluster, cancellationToken);
+        if (marker is { IsOn: false })
+        {
+            return null;
+        }
+
+        // A rotation doesn't replace the marker, so its key counts only until the first encrypted upload.
+        if (await FindNewestAsync(store, cluster, main, cancellationToken) is { KeyId: not 0 } newest)
+        {
+            return keys.Find(newest.Name, newest.KeyId);
+        }
+
+        return marker is null
+            ? null
+            : keys.Find($"{marker}", await ObjectHeader.ReadKeyIdAsync(store, $"{marker}", cancellationToken));
+    }
+
+    private static async Task<(string Name, ulong KeyId)?> FindNewestAsync(
+        IArchiveStore store,
+        ClusterId cluster,
+        GroupId main,
+        CancellationToken cancellationToken
+    )
+    {
+        // Tails are listed first, because a tail is deleted only after being sealed.
         StoredObject[] objects =
         [
             .. await store.ListAllAsync(ObjectName.OfTails(cluster), cancellationToken),
@@ -52,7 +89,7 @@ internal static class ArchiveEncryption
         {
             try
             {
-                return await ObjectHeader.ReadKeyIdAsync(store, name, cancellationToken) != 0;
+                return (name, await ObjectHeader.ReadKeyIdAsync(store, name, cancellationToken));
             }
             catch (ArchiveException unreadable) when (unreadable.IsOfObject)
             {

@@ -19,38 +19,34 @@ internal sealed class DatabaseEraser
     private readonly ArchiveLocation _archive;
     private readonly ArchivedDatabase _database;
     private readonly DatabaseMarkerName _drop;
-    private readonly bool _isEncrypted;
     private readonly InventoryReader _reader;
 
-    private DatabaseEraser(ArchiveLocation archive, ArchivedDatabase database, bool isEncrypted)
+    // The nodes' key, if any. They couldn't read new objects with another key from the caller's configuration.
+    private readonly ArchiveKeys _nodeKeys;
+
+    private DatabaseEraser(ArchiveLocation archive, ArchivedDatabase database, ArchiveKey? key)
     {
-        (_archive, _database, _drop, _isEncrypted) = (archive, database, database.Drop!, isEncrypted);
+        (_archive, _database, _drop) = (archive, database, database.Drop!);
         _reader = new(archive.Store, archive.Cluster, archive.Keys.AcceptingPlain());
+        _nodeKeys = key is null ? ArchiveKeys.None : new(key);
     }
 
-    // A key in the caller's configuration must not make objects unreadable for nodes that have no key.
-    private ArchiveKeys NewKeys => _isEncrypted ? _archive.CurrentKeys : ArchiveKeys.None;
-
     /// <summary>Prepares the erasure of a database that has a drop marker. Changes nothing.</summary>
-    /// <exception cref="ArchiveException">The key is missing, or the storage doesn't respond.</exception>
+    /// <exception cref="ArchiveException">The nodes' key is missing, or the storage doesn't respond.</exception>
     internal static async Task<DatabaseEraser> OpenAsync(
         ArchiveLocation archive,
         ArchivedDatabase database,
         CancellationToken cancellationToken
     )
     {
-        bool isEncrypted =
-            await ArchiveEncryption.IsOnAsync(archive.Store, archive.Cluster, GraftNode.DefaultGroup, cancellationToken)
-            == true;
-        return isEncrypted && archive.Keys.Current is null
-            ? throw new ArchiveException(
-                ArchiveError.WrongKey,
-                $"{archive.Store.Location} is encrypted, but no key file was specified."
-            )
-            {
-                Mismatch = KeyMismatch.NoKeys,
-            }
-            : new(archive, database, isEncrypted);
+        ArchiveKey? key = await ArchiveEncryption.FindKeyAsync(
+            archive.Store,
+            archive.Cluster,
+            GraftNode.DefaultGroup,
+            archive.Keys,
+            cancellationToken
+        );
+        return new(archive, database, key);
     }
 
     /// <summary>Lists the objects that contain the database's data.</summary>
@@ -77,7 +73,7 @@ internal sealed class DatabaseEraser
         DatabaseMarkerName erasure = _drop.AsErasure();
         if (!_database.Markers.Contains(erasure))
         {
-            using var writer = new ObjectWriter(erasure, NewKeys);
+            using var writer = new ObjectWriter(erasure, _nodeKeys);
             await _archive.Store.PutAsync($"{erasure}", writer.Complete(), cancellationToken);
         }
 
@@ -136,7 +132,7 @@ internal sealed class DatabaseEraser
     {
         // Encrypting an unencrypted tail vouches for its entries, which requires the caller's consent.
         IArchiveStore store = _archive.Store;
-        ArchiveKeys keys = _isEncrypted ? _archive.Keys : _archive.Keys.AcceptingPlain();
+        ArchiveKeys keys = _nodeKeys.Current is null ? _archive.Keys.AcceptingPlain() : _archive.Keys;
         ArchiveKey? key = keys.Find($"{tail}", await ObjectHeader.ReadKeyIdAsync(store, $"{tail}", cancellationToken));
         using LogObject original = await LogObject.OpenAsync(store, $"{tail}", keys, cancellationToken);
         List<LogPart> others = [];
@@ -161,7 +157,7 @@ internal sealed class DatabaseEraser
 
         // The copy sorts right after the original, and has the same name in every attempt.
         TailName copy = tail with { Number = unchecked(tail.Number + _drop.Group.Value) };
-        ReadOnlyMemory<byte> content = LogObjectWriter.WriteTail(copy, key is null ? NewKeys : new(key), others);
+        ReadOnlyMemory<byte> content = LogObjectWriter.WriteTail(copy, key is null ? _nodeKeys : new(key), others);
         await store.PutAsync($"{copy}", content, cancellationToken);
 
         // The original may be the only other copy of these entries.

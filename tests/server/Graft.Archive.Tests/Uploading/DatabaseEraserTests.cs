@@ -98,15 +98,39 @@ public sealed class DatabaseEraserTests : IDisposable
         });
 
     [Fact]
-    public void A_missing_key_is_refused_and_tails_with_an_unknown_key_are_reported() =>
-        Play(new(Sample.Key(1)), isForced: false, async (world, _, gone, _) =>
+    public void A_missing_or_wrong_key_is_refused_and_tails_with_a_missing_older_key_are_reported() =>
+        Play(new(Sample.Key(1)), isForced: false, async (world, cluster, gone, _) =>
         {
+            await cluster.DisposeAsync();
             await Sample.FailAsync(ArchiveError.WrongKey, () => OpenAsync(gone, ArchiveKeys.None));
+            await Sample.FailAsync(ArchiveError.WrongKey, () => OpenAsync(gone, new(Sample.Key(2))));
+            var rotated = new TailName(Sample.Cluster, cluster.Now + TimeSpan.FromSeconds(1), new(2), 1);
+            LogPart part = new(cluster.Id, cluster.Epoch, default, [cluster.Log[^1]]);
+            _store.Objects[$"{rotated}"] = LogObjectWriter.WriteTail(rotated, new(Sample.Key(2)), [part]).ToArray();
 
             DatabaseEraser.Contents left = await EraseAsync(world, gone, new(Sample.Key(2)));
 
             Assert.NotEmpty(left.Unreadable);
-            Assert.True((await EraseAsync(world, gone, new(Sample.Key(1)))).IsEmpty);
+            Assert.True((await EraseAsync(world, gone, new(Sample.Key(2), Sample.Key(1)))).IsEmpty);
+        });
+
+    [Fact]
+    public void The_copy_of_an_unencrypted_tail_gets_the_key_of_the_nodes_and_not_that_of_the_caller() =>
+        Play(ArchiveKeys.None, isForced: false, async (world, cluster, gone, kept) =>
+        {
+            await cluster.DisposeAsync();
+            var ofNodes = new ArchiveKeys(Sample.Key(1));
+            var marker = new EncryptionMarkerName(Sample.Cluster, 1, IsOn: true);
+            using var writer = new ObjectWriter(marker, ofNodes);
+            _store.Objects[$"{marker}"] = writer.Complete().ToArray();
+            string[] earlier = [.. _store.Objects.Keys];
+
+            await EraseAsync(world, gone, new(Sample.Key(2), Sample.Key(1)) { AcceptsPlain = true });
+
+            await ExpectErasedAsync(gone, ofNodes.AcceptingPlain(), cluster, kept);
+            Assert.All(_store.Objects.Keys.Except(earlier), name =>
+                Assert.True(ObjectHeader.NamesKey(_store.Objects[name]), name)
+            );
         });
 
     private async Task<ArchivedDatabase> FindAsync(ArchivedCluster database) =>
