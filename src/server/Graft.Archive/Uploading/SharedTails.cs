@@ -85,9 +85,9 @@ internal sealed class SharedTails(ArchiveLocation archive, IArchivedGroup any, U
                 ending,
                 isFull || string.CompareOrdinal(_start, _after) < 0 ? _after : _start
             );
-            DateTimeOffset oldest = all.Take(1)
-                .Select(static each => ObjectName.Parse(each.Name))
+            DateTimeOffset oldest = all.Select(static each => ObjectName.Parse(each.Name))
                 .OfType<TailName>()
+                .Take(1)
                 .Select(static tail => tail.Time)
                 .Append(clock.ToWallClock(begun) - TailSender.ClockSkewMax)
                 .Min();

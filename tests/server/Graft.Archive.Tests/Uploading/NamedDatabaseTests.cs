@@ -75,6 +75,25 @@ public sealed class NamedDatabaseTests : IDisposable
         );
 
     [Fact]
+    public void A_foreign_file_before_the_oldest_tail_hides_no_tail_from_routine_listings() =>
+        Play(
+            async (world, cluster) =>
+            {
+                var name = new TailName(Sample.Cluster, cluster.Now - TimeSpan.FromMinutes(30), new(2), 1);
+                LogPart part = new(cluster.Id, cluster.Epoch, default, [cluster.Log[^1]]);
+                _store.Objects[$"{name}"] = LogObjectWriter.WriteTail(name, ArchiveKeys.None, [part]).ToArray();
+                _store.Objects[$"{ObjectName.OfTails(Sample.Cluster)}.DS_Store"] = [];
+                var archive = new ArchiveLocation(_store, Sample.Cluster, ArchiveKeys.None);
+                var tails = new SharedTails(archive, cluster[0].Group, new Uptime(world.Time), Sample.Token);
+                await tails.ListAsync(cluster.Id, "", Sample.Token);
+
+                await world.DelayAsync(TimeSpan.FromSeconds(15));
+
+                Assert.Contains(await tails.ListAsync(cluster.Id, "", Sample.Token), each => each.Name == $"{name}");
+            }
+        );
+
+    [Fact]
     public void A_tail_from_a_leader_whose_clock_is_far_behind_is_found() =>
         Play(
             async (world, cluster) =>
