@@ -165,6 +165,12 @@ internal sealed class EncryptionGuard : IArchiveStore
         {
             return false;
         }
+        catch (ArchiveException denied) when (denied.Error is ArchiveError.Refused or ArchiveError.Unreadable)
+        {
+            // Ceph can deny the read of a missing object if a policy limits listings to a prefix
+            // (https://github.com/ceph/ceph/pull/68577). A denied read must not stop the uploads.
+            return (await FindMarkerAsync(cancellation))?.Number >= marker.Number;
+        }
     }
 
     private async Task<bool> IsImplicitlyOnAsync(CancellationToken cancellation)

@@ -172,6 +172,27 @@ public sealed class EncryptionGuardTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task Denied_reads_stop_no_upload_until_encryption_is_turned_on()
+    {
+        var archive = new ArchiveLocation(_store, Sample.Cluster, ArchiveKeys.None);
+        using var guard = new EncryptionGuard(archive, Sample.Group, new(null, "note", ""), TimeProvider.System);
+        _store.Before = static (what, _) =>
+        {
+            if (what == "read")
+            {
+                throw new ArchiveException(ArchiveError.Refused, "Access denied.");
+            }
+        };
+
+        await guard.PutAsync("a", new byte[1], Sample.Token);
+        _store.Objects[$"{new EncryptionMarkerName(Sample.Cluster, 1, IsOn: true)}"] = [];
+        await Sample.FailAsync(ArchiveError.Refused, () => guard.PutAsync("b", new byte[1], Sample.Token));
+
+        Assert.True(_store.Objects.ContainsKey("a"));
+        Assert.NotNull(guard.Blocked);
+    }
+
     private static async Task RestartAllAsync(WorldContext world, ArchivedCluster cluster, ArchiveKeys? keys)
     {
         for (int node = 0; node < 3; node++)
