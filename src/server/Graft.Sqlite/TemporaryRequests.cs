@@ -9,10 +9,10 @@ internal static class TemporaryRequests
     /// <summary>Whether the request seems to write only temporary objects, and drops them.</summary>
     /// <remarks>
     /// All nodes must learn the name of an object that is left behind, in order to reject a later request that still
-    /// expects the object (<see cref="RecentTemporaryNames"/>).
+    /// expects the object (<see cref="RecentTemporaryNames"/>). A fork's transaction doesn't accept a dry run.
     /// </remarks>
     internal static bool Matches(SqlRequest request) =>
-        request is { Connection: null, Statements: [{ MayCreateOrDrop: true } first, ..] }
+        request is { Connection: null, IsDryRun: false, Statements: [{ MayCreateOrDrop: true } first, ..] }
         && TemporaryStatements.CreatesOrDrops(first.ToUtf8())
         && TemporaryWrites.FindRemaining(
             [.. request.Statements.SelectMany(static each => each.Split()).Select(ConnectionStatement.Of)],

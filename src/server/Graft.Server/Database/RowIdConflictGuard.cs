@@ -18,10 +18,12 @@ internal sealed class RowIdConflictGuard(SqliteDatabase database, UnconfirmedRes
     /// <summary>Whether a write should go through <see cref="ExecuteAsync"/>.</summary>
     /// <remarks>
     /// A write with a session sequence number is excluded, because a retry must get the result cached by the log.
-    /// So is a write with temporary objects or pragmas, which a transaction applies and returns differently.
+    /// So is a write with temporary objects or pragmas, which a transaction applies and returns differently, and a dry
+    /// run, which a transaction doesn't accept.
     /// </remarks>
     internal bool ShouldHandle(SqlRequest request, WriteOptions options) =>
         options is { Session: 0, IsLocalOnly: false }
+        && !request.IsDryRun
         && request.StepBudget <= SqlRequest.DefaultStepBudget
         && request.TimeLimit == TimeSpan.Zero
         && request.Connection is null or { HasTemporary: false, Pragmas: PragmaFlags.None }

@@ -125,5 +125,36 @@ public sealed class ScriptRunTests
         Task<string> PostAsync(string body) => server.AskAsync($"POST {Path}", server.Root, body);
     }
 
+    // A real run of the first two scripts would use an interactive transaction.
+    [Theory]
+    [InlineData("CREATE TEMP TABLE scratch(a); DROP TABLE scratch", "200")]
+    [InlineData("INSERT INTO t VALUES ('dry')", "200")]
+    [InlineData("BEGIN; DELETE FROM t; COMMIT; PRAGMA user_version = 5", "200")]
+    [InlineData("DELETE FROM t; COMMIT", "409")]
+    [InlineData("VACUUM", "409")]
+    [Trait("Tier", "All")]
+    public async Task A_dry_run_changes_nothing_while_a_transaction_has_reserved_rowids(string sql, string status)
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await using var server = new TenantServer();
+        await server.InitializeAsync();
+        SqliteDatabase shop = server.Server.Databases!.Find("shop")!.Database;
+        await using SqlTransaction open = await shop.BeginAsync(new() { IsOptimistic = true }, default, token);
+        await open.ExecuteAsync(new SqlRequest([new SqlStatement("INSERT INTO t VALUES ('open')")]), token);
+
+        string report = await server.AskAsync($"POST {Path}", server.Root, $$"""{"sql":"{{sql}}","dry_run":true}""");
+
+        Assert.Matches($"^{status} .*\"dry_run\":true", report);
+        Assert.Contains(
+            """[["row of shop",0]]""",
+            await server.AskAsync(
+                "POST /dev/shop/db/query",
+                server.Root,
+                """["SELECT * FROM t, pragma_user_version"]"""
+            ),
+            StringComparison.Ordinal
+        );
+    }
+
     private static DatabaseInfo Info(string name, DatabasePhase phase) => new(name, new GroupId(2), phase, 0, 0, 0);
 }
