@@ -13,7 +13,7 @@ internal static class ArchiveErase
     private static readonly string[] Elsewhere =
     [
         "backups, dumps, safety copies, and copies of the archive",
-        "versions and soft-deleted objects that the storage retains",
+        "versions, soft-deleted objects and interrupted uploads that the storage retains",
         "the nodes' logs until they are compacted, and the disks of nodes that are down or were removed",
         "databases in any cluster that were copied or restored from it, or that it was restored from",
         "the archived log of the default database, which contains only its name",
