@@ -23,9 +23,13 @@ public sealed class ProtocolTests
             },
             "abc"u8.ToArray()
         );
+        WriteCall described = call with { Options = call.Options with { WriterContract = [1, 2] } };
 
         Assert.True(WriteCall.TryRead(call.Encode(), out WriteCall read));
+        Assert.True(WriteCall.TryRead(described.Encode(), out WriteCall withContract));
 
+        Assert.Equal(described.Options.WriterContract, withContract.Options.WriterContract);
+        Assert.Equal(call.Command.ToArray(), withContract.Command.ToArray());
         Assert.Equal((call.Form, call.Options), (read.Form, read.Options));
         Assert.Equal(call.Command.ToArray(), read.Command.ToArray());
     }

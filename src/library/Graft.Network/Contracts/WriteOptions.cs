@@ -43,6 +43,9 @@ public readonly record struct WriteOptions
     /// </summary>
     internal ulong RequestDigest { get; init; }
 
+    /// <summary>The command contract of the node that serialized the command, if the log doesn't record it.</summary>
+    internal byte[]? WriterContract { get; init; }
+
     /// <summary>The pair that the write belongs to, or null. Requires <see cref="IsNeverHeld"/>.</summary>
     internal WritePair? Pair { get; init; }
 

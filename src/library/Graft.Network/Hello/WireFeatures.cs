@@ -36,7 +36,10 @@ internal static class WireFeatures
     /// </summary>
     internal const int CampaignSecondsMax = 9;
 
-    /// <summary>The node can read entries and snapshots with the history of what typed commands have used.</summary>
+    /// <summary>
+    /// The node can read entries and snapshots with the history of what typed commands have used, and forwarded writes
+    /// with the writer's contract.
+    /// </summary>
     internal const ulong CommandHistory = 256;
 
     /// <summary>The features of <see cref="OldestRelease"/>. A peer that lacks any of them is refused.</summary>

@@ -3,8 +3,8 @@ namespace Graft.Network;
 /// <summary>The request body of <see cref="CallMethod.Write"/>.</summary>
 /// <remarks>
 /// <code>
-/// form u8 · flags u8 (bit 0: local only, bit 1: request digest) · session varint · sequence varint
-/// · answered below varint · [request digest u64] · command: the rest
+/// form u8 · flags u8 (bit 0: local only, bit 1: request digest, bit 2: contract) · session varint · sequence varint
+/// · answered below varint · [request digest u64] · [length u32 · the writer's contract] · command: the rest
 /// </code>
 /// </remarks>
 /// <param name="Form">The kind of write.</param>
@@ -20,7 +20,8 @@ internal readonly record struct WriteCall(WriteForm Form, WriteOptions Options, 
 
     private const byte LocalOnly = 1;
     private const byte HasDigest = 2;
-    private const int HeadMax = 10 + (3 * WireWriter.VarintBytesMax);
+    private const byte HasContract = 4;
+    private const int HeadMax = 14 + (3 * WireWriter.VarintBytesMax);
 
     /// <summary>Serializes the request to its wire format.</summary>
     public byte[] Encode()
@@ -28,7 +29,8 @@ internal readonly record struct WriteCall(WriteForm Form, WriteOptions Options, 
         Span<byte> head = stackalloc byte[HeadMax];
         var writer = new WireWriter(head);
         writer.Write((byte)Form);
-        writer.Write((byte)((Options.IsLocalOnly ? LocalOnly : 0) | (Options.RequestDigest != 0 ? HasDigest : 0)));
+        int flags = (Options.IsLocalOnly ? LocalOnly : 0) | (Options.RequestDigest != 0 ? HasDigest : 0);
+        writer.Write((byte)(flags | (Options.WriterContract is null ? 0 : HasContract)));
         writer.WriteVarint(Options.Session);
         writer.WriteVarint(Options.Sequence);
         writer.WriteVarint(Options.AnsweredBelow);
@@ -37,10 +39,13 @@ internal readonly record struct WriteCall(WriteForm Form, WriteOptions Options, 
             writer.Write(Options.RequestDigest);
         }
 
-        byte[] body = new byte[writer.Position + Command.Length];
-        head[..writer.Position].CopyTo(body);
-        Command.Span.CopyTo(body.AsSpan(writer.Position));
-        return body;
+        ReadOnlySpan<byte> contract = Options.WriterContract;
+        if (Options.WriterContract is not null)
+        {
+            writer.Write((uint)contract.Length);
+        }
+
+        return [.. head[..writer.Position], .. contract, .. Command.Span];
     }
 
     /// <summary>Tries to parse the output of <see cref="Encode"/>. Never throws.</summary>
@@ -56,10 +61,14 @@ internal readonly record struct WriteCall(WriteForm Form, WriteOptions Options, 
             Sequence = reader.ReadVarint(),
             AnsweredBelow = reader.ReadVarint(),
             RequestDigest = (flags & HasDigest) != 0 ? reader.ReadUInt64() : 0,
+            WriterContract =
+                (flags & HasContract) != 0
+                    ? reader.ReadBytes(int.CreateSaturating(reader.ReadUInt32())).ToArray()
+                    : null,
         };
         call = new WriteCall((WriteForm)form, options, reader.HasFailed ? default : body[reader.Position..]);
         return !reader.HasFailed
             && (WriteForm)form is (>= WriteForm.Command and <= WriteForm.SkipEntry) or NameForm or ContractForm
-            && flags <= (LocalOnly | HasDigest);
+            && flags <= (LocalOnly | HasDigest | HasContract);
     }
 }

@@ -99,6 +99,14 @@ internal sealed class CommandContract
         return scanner.RemovedUse;
     }
 
+    /// <inheritdoc cref="CommandScanner.OmitsUnknownDefault"/>
+    internal bool OmitsUnknownDefault(ReadOnlySpan<byte> command)
+    {
+        var scanner = new CommandScanner(command);
+        scanner.Scan(this);
+        return scanner.OmitsUnknownDefault;
+    }
+
     private static JsonShape? ReadNames(BinaryReader reader)
     {
         int count = (int)Math.Min(reader.Read7BitEncodedInt(), reader.BaseStream.Length);

@@ -36,6 +36,9 @@ internal ref struct CommandScanner
     /// <summary>Why the command is unreadable, if it uses a kind or an enum member that was removed.</summary>
     internal string? RemovedUse { readonly get; private set; }
 
+    /// <summary>Whether the command lacks a property with <see cref="ShapeMember.HasUnknownDefault"/>.</summary>
+    internal bool OmitsUnknownDefault { readonly get; private set; }
+
     private readonly string Place =>
         _property is { } at ? at.Owner.Describe("property", at.Member.Name) : "the command";
 
@@ -328,6 +331,17 @@ internal ref struct CommandScanner
             {
                 _unreadable ??= $"requires {shape.Describe("property", shape.Properties[i].Name)}";
                 return;
+            }
+
+            // Recording this omission would halt even the release that accepted the command. A node of 0.6.0, or
+            // manually built metadata, may write such a command.
+            if (!isPresent[i] && shape.Properties[i].HasUnknownDefault)
+            {
+                (OmitsUnknownDefault, isPresent[i]) = (true, true);
+                if (node is not null)
+                {
+                    UseProperty(node, shape.Properties[i], i);
+                }
             }
         }
 

@@ -39,7 +39,7 @@ internal sealed class CommandUsage
             var used = new UsedMember(member.Name)
             {
                 IsSet = true,
-                IsOmitted = omitsOptional && !member.IsRequired,
+                IsOmitted = omitsOptional && !member.IsRequired && !member.HasUnknownDefault,
                 HasNull = member.Nulls == NullHandling.Allowed,
                 Default = member.Default,
             };

@@ -130,6 +130,18 @@ internal static class ContractComparison
                     RolloutRemedy = "Give the property a default in one release, and remove it in the next.",
                 };
             }
+            else if (property.HasUnknownDefault)
+            {
+                const string Remedy = "Declare the property as a constructor parameter with a constant default";
+                yield return new(
+                    $"has no known default for {place}, because the constructor validates its arguments, or the "
+                        + "initializer uses them",
+                    $"{Remedy}."
+                )
+                {
+                    RolloutRemedy = $"{Remedy} in one release, and remove it in the next.",
+                };
+            }
             else if (used?.Default is { } recorded && property.Default is { } value && !IsSame(recorded, property))
             {
                 yield return new(

@@ -103,6 +103,7 @@ internal static class ContractText
                 "use",
                 member.IsRequired ? "Required"
                     : member.IsIgnored ? "Ignored"
+                    : member.HasUnknownDefault ? "UnknownDefault"
                     : null
             );
             WriteText(writer, "null", member.Nulls == NullHandling.Unknown ? null : member.Nulls.ToString());
@@ -161,6 +162,7 @@ internal static class ContractText
             )
             {
                 IsIgnored = ReadText(member, "use") == "Ignored",
+                HasUnknownDefault = ReadText(member, "use") == "UnknownDefault",
                 Nulls = ReadText(member, "null") is { Length: > 0 } nulls ? Enum.Parse<NullHandling>(nulls) : 0,
                 Default = ReadText(member, "default") is { Length: > 0 } value ? value : null,
             };

@@ -168,8 +168,11 @@ internal sealed class ShapeMember(string name, JsonShape? shape = null, bool isR
     /// <summary>Whether the property's value is discarded, as that of a computed or a removed property is.</summary>
     internal bool IsIgnored { get; init; }
 
-    /// <summary>The JSON of the value that the property has if a command omits it, or null if unknown.</summary>
+    /// <summary>The JSON of the value that the property has if a command omits it, or null.</summary>
     internal string? Default { get; set; }
+
+    /// <summary>Whether an initializer may give the property any value, so that commands must contain it.</summary>
+    internal bool HasUnknownDefault { get; set; }
 }
 
 /// <summary>A member of an enum.</summary>

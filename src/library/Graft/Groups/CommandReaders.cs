@@ -30,8 +30,20 @@ internal sealed class CommandReaders(NodeId leader, CommandContract own)
     }
 
     /// <summary>Returns the members that would misread a command and the reason, or null if there are none.</summary>
-    internal (NodeId[] Members, string Reason)? FindConflict(ReadOnlySpan<byte> command)
+    /// <param name="command">The command.</param>
+    /// <param name="writerContract">The contract that was forwarded with the command, if any.</param>
+    internal (NodeId[] Members, string Reason)? FindConflict(ReadOnlySpan<byte> command, byte[]? writerContract)
     {
+        if (
+            writerContract is not null
+            && !_readers.Exists(reader => reader.Contract.IsEncodedAs(writerContract))
+            && CommandContract.TryRead(writerContract) is { } writer
+            && CompareWithWriter(command, writer) is { } conflict
+        )
+        {
+            return conflict;
+        }
+
         // With only one contract, the node that serialized or admitted the command has read it for all members.
         if (_readers.Count == 1)
         {
@@ -49,6 +61,30 @@ internal sealed class CommandReaders(NodeId leader, CommandContract own)
         }
 
         return isNew ? CompareReaders() : null;
+    }
+
+    // This writer applies no commands, so its contract restricts only its own.
+    private (NodeId[] Members, string Reason)? CompareWithWriter(ReadOnlySpan<byte> command, CommandContract writer)
+    {
+        var usage = new CommandUsage();
+        usage.Bind(writer);
+        usage.Add(command, out _);
+        usage.AdoptDefaults(writer);
+        foreach (Reader reader in _readers)
+        {
+            string? reason = reader.Contract.FindUnreadable(command);
+            if (reader.Contract.IsComplete)
+            {
+                reason ??= ContractComparison.FindConflicts(usage, reader.Contract).FirstOrDefault()?.Problem;
+            }
+
+            if (reason is not null)
+            {
+                return Reject(reader, reason);
+            }
+        }
+
+        return null;
     }
 
     // The command doesn't say which release wrote it, so each release's reading must hold for all the others.

@@ -191,6 +191,20 @@ internal sealed class MemberContracts(
         return mustWait;
     }
 
+    /// <summary>
+    /// Returns the contract to forward with a command whose writer has no record, such as a witness. Thread-safe.
+    /// </summary>
+    internal byte[]? FindWriterContract(PendingWrite write, NodeId leader)
+    {
+        byte[]? contract =
+            IsOwnCommand(write) && !_own!.IsEncodedAs(applier.State.Contracts.Find(_self))
+                ? LeaderRecord
+                : write.Options.WriterContract;
+        return contract is [_, ..] && services.Peers.Supports(leader, WireFeatures.CommandHistory) == true
+            ? contract
+            : null;
+    }
+
     /// <summary>Rejects a command of this node if the node's types don't match the stored commands.</summary>
     internal RejectedException? ValidateOwn(PendingWrite write) =>
         apply.Halted is { InnerException: UnknownCommandException } halted && IsOwnCommand(write)
@@ -217,7 +231,7 @@ internal sealed class MemberContracts(
     internal RejectedException? Validate(PendingWrite write, Instant now) =>
         write.Form == ContractCommand.Form ? ValidateRecord(write)
         : write.Form == ContractCommand.LeaderForm ? ValidateLeaderRecord()
-        : write.Form == WriteForm.Command && _own is not null ? ValidateCommand(write.Command.Span, now)
+        : write.Form == WriteForm.Command && _own is not null ? ValidateCommand(write, now)
         : null;
 
     /// <summary>Whether the applied log lacks this node's current contract. Thread-safe.</summary>
@@ -315,8 +329,10 @@ internal sealed class MemberContracts(
         return false;
     }
 
-    private RejectedException? ValidateCommand(ReadOnlySpan<byte> command, Instant now) =>
-        Readers.FindConflict(command) is (NodeId[] members, string reason) ? Reject(members, reason, now) : null;
+    private RejectedException? ValidateCommand(PendingWrite write, Instant now) =>
+        Readers.FindConflict(write.Command.Span, write.Options.WriterContract) is (NodeId[] members, string reason)
+            ? Reject(members, reason, now)
+            : null;
 
     private RejectedException Reject(NodeId[] members, string reason, Instant now)
     {

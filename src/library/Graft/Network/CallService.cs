@@ -295,6 +295,7 @@ internal sealed class CallService(
         if (
             !WriteCall.TryRead(request.Body, out WriteCall call)
             || (call.Form is WriteCall.NameForm or WriteCall.ContractForm && request.Caller.Node is null)
+            || (call.Options.WriterContract is not null && request.Caller.Node is null)
         )
         {
             return Malformed("a write");

@@ -86,7 +86,8 @@ internal sealed class Forwarder(Endpoint endpoint, NodeId self, NodeClock clock)
                     options = numbered;
                 }
 
-                var call = new WriteCall(write.Form, options, write.Command);
+                byte[]? contract = group.Contracts.FindWriterContract(write, leader);
+                var call = new WriteCall(write.Form, options with { WriterContract = contract }, write.Command);
                 WriteAttempt attempt = await SendAsync(
                     group.Id,
                     leader,

@@ -94,16 +94,34 @@ internal sealed class CommandCodec<TCommand>
     }
 
     /// <summary>Validates, on the leader, a command that another process serialized.</summary>
-    /// <returns>The same bytes with the marker appended.</returns>
+    /// <returns>The command with the marker appended, and with all properties whose default is unknown.</returns>
     /// <exception cref="RejectedException">
     /// The bytes are not a command, or not one that this node's application knows.
     /// </exception>
     internal ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command)
     {
-        command = command.Span.EndsWith(Mark) ? command : BlankUnsetMarks(command);
+        bool isMarked = command.Span.EndsWith(Mark);
+        command = isMarked ? command : BlankUnsetMarks(command);
         string? reason = TryReadWhole(command.Span, out TCommand? read, out string? error)
             ? _json.FindLoss(read, read) ?? FindDiscarded(command.Span)
             : error ?? "The command type is unknown.";
+        if (
+            reason is null
+            && !isMarked
+            && _shapes.AlwaysWritten.Count > 0
+            && Contract.OmitsUnknownDefault(command.Span)
+        )
+        {
+            try
+            {
+                return Write(read!);
+            }
+            catch (CommandRefusedException refused)
+            {
+                reason = refused.Message;
+            }
+        }
+
         return reason is null
             ? AppendMark(command.Span)
             : throw new RejectedException(
@@ -153,6 +171,11 @@ internal sealed class CommandCodec<TCommand>
     {
         JsonTypeInfo<TCommand> whole = StrictJson.Of(commands, refusesUnknown: true, RequiredMembers.WithoutDefault);
         var shapes = new ShapeBuilder(whole);
+        if (whole != commands && shapes.AlwaysWritten.Count > 0)
+        {
+            whole = StrictJson.AlwaysWriting(whole, shapes.AlwaysWritten);
+        }
+
         return new Description(whole, shapes, new CommandContract(shapes.Root));
     }
 

@@ -18,6 +18,7 @@ internal static class DeclaredDefaults
         && !StrictJson.IsWithoutDefault(property);
 
     /// <summary>Returns the default of each of the shape's properties, or null for one that has none.</summary>
+    /// <remarks>A default that can't be serialized is empty.</remarks>
     /// <param name="shape">The type's shape.</param>
     /// <param name="type">The type.</param>
     /// <param name="sample">
@@ -68,8 +69,12 @@ internal static class DeclaredDefaults
     /// <remarks>Such a parameter isn't required if the serializer may omit it.</remarks>
     internal static byte[]? OfUndeclared(JsonPropertyInfo? property) =>
         property is { IsRequired: false, Get: not null } && StrictJson.IsWithoutDefault(property)
-            ? Try(() => Serialize(ProbeValues.DefaultOf(property.PropertyType), property))
+            ? OfType(property)
             : null;
+
+    /// <summary>Returns the JSON of <c>default(T)</c> for a property, or null if it can't be serialized.</summary>
+    internal static byte[]? OfType(JsonPropertyInfo property) =>
+        Try(() => Serialize(ProbeValues.DefaultOf(property.PropertyType), property));
 
     /// <summary>Returns the names of the optional properties that get a new default each time, such as an ID.</summary>
     internal static string[] ListVarying(JsonTypeInfo type)
@@ -187,7 +192,7 @@ internal static class DeclaredDefaults
         }
 
         JsonElement? whole = Try<JsonElement?>(() => ToJson(blank, type));
-        return [.. properties.Select(property => property is null ? null : Try(() => Find(property, blank, whole)))];
+        return [.. properties.Select(each => each is null ? null : Try(() => Find(each, blank, whole)) ?? [])];
     }
 
     // The serializer may omit the property, or fail on the default of another one, such as that of a JsonElement.

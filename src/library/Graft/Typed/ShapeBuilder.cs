@@ -25,9 +25,21 @@ internal sealed class ShapeBuilder
             for (int i = 0; i < defaults.Length; i++)
             {
                 ShapeMember member = shape.Properties[i];
-                byte[]? json = defaults[i]
-                    ?? DeclaredDefaults.OfUndeclared(info.Properties.FirstOrDefault(each => each.Name == member.Name));
-                member.Default = json is null ? null : Encoding.UTF8.GetString(json);
+                JsonPropertyInfo? property = info.Properties.FirstOrDefault(each => each.Name == member.Name);
+                byte[]? json = defaults[i] ?? DeclaredDefaults.OfUndeclared(property);
+                member.Default = json is null or [] ? null : Encoding.UTF8.GetString(json);
+                if (
+                    json is null
+                    && property is { AssociatedParameter: null or { IsMemberInitializer: true } }
+                    && DeclaredDefaults.IsOptional(property, info)
+                )
+                {
+                    member.HasUnknownDefault = true;
+                    if (DeclaredDefaults.OfType(property) is not null)
+                    {
+                        AlwaysWritten.Add((info.Type, property.Name));
+                    }
+                }
             }
         }
     }
@@ -36,6 +48,9 @@ internal sealed class ShapeBuilder
 
     /// <summary>The metadata from which each object's shape was derived.</summary>
     internal Dictionary<JsonShape, JsonTypeInfo> Objects { get; } = [];
+
+    /// <summary>The properties with an unknown default, except those whose values can't all be serialized.</summary>
+    internal HashSet<(Type Owner, string Name)> AlwaysWritten { get; } = [];
 
     /// <summary>Whether the serializer discards unknown properties or kinds, unlike the contract.</summary>
     internal bool IsLenient { get; private set; }

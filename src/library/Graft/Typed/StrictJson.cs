@@ -56,6 +56,19 @@ internal static class StrictJson
         return strict.GetTypeInfo<T>();
     }
 
+    /// <summary>Returns a version of a strict contract that ignores the conditions for omitting properties.</summary>
+    internal static JsonTypeInfo<T> AlwaysWriting<T>(JsonTypeInfo<T> strict, HashSet<(Type, string)> properties) =>
+        new JsonSerializerOptions(strict.Options)
+        {
+            TypeInfoResolver = strict.Options.TypeInfoResolver!.WithAddedModifier(type =>
+            {
+                foreach (JsonPropertyInfo each in type.Properties.Where(p => properties.Contains((type.Type, p.Name))))
+                {
+                    each.ShouldSerialize = static (_, _) => true;
+                }
+            }),
+        }.GetTypeInfo<T>();
+
     private static void Tighten(JsonTypeInfo type, RequiredMembers needed)
     {
         if (type.Kind != JsonTypeInfoKind.Object)

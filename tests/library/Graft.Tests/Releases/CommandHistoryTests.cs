@@ -30,6 +30,55 @@ public sealed class CommandHistoryTests
         });
 
     [Fact]
+    public void A_leader_is_checked_against_a_default_that_a_member_recorded_first()
+    {
+        CommandContract leader = Codec<Redefaulted>().Contract;
+        var history = new CommandHistory { Own = leader };
+        history.Follow(Plain.Contract.Encoded);
+        history.Add(Plain.Commands[0].Bytes);
+        history.AdoptDefaults(ContractTable.Empty.With(new NodeId(2), WithNote.Contract.Encoded));
+        history.Follow(leader.Encoded);
+
+        Assert.Throws<UnknownCommandException>(history.Verify);
+    }
+
+    [Fact]
+    public void The_leader_stores_the_unknown_default_of_a_property_that_a_client_omits()
+    {
+        ReadOnlyMemory<byte> stored = Codec<CheckedId>().Admit("""{"key":"k"}"""u8.ToArray());
+
+        Assert.True(Codec<CheckedId>().TryReadCommitted(stored.Span, out CheckedId? first));
+        Assert.True(Codec<CheckedId>().TryReadCommitted(stored.Span, out CheckedId? second));
+        Assert.Equal(first.Id, second.Id);
+    }
+
+    [Fact]
+    public void A_validating_type_still_applies_the_sparse_commands_of_an_earlier_Graft_release() =>
+        Play(Build(new CheckedSparse("k")), async (cluster, _) =>
+        {
+            await cluster.SendAsync("b", new SentCommand([.. "{\"key\":\"k\"}\t\n"u8], "done"));
+
+            await cluster.RequireEqualStatesAsync(ReleaseCluster.Names);
+        });
+
+    [Fact]
+    public void A_witness_with_renumbered_enum_members_restricts_only_its_own_commands()
+    {
+        AppRelease before = Build(new AppRelease.Box<Old.Speed>(Old.Speed.Fast));
+        AppRelease after = Build(new AppRelease.Box<Inserted.Speed>(Inserted.Speed.Medium));
+        Play(before, async (cluster, _) =>
+        {
+            await cluster.LeadAsync("a");
+            await cluster.AddWitnessAsync("w", after);
+
+            string message = await cluster.RequireRejectedAsync("w", after.Commands[0]);
+            await cluster.SendAsync("b", before.Commands[0]);
+
+            Assert.Contains("'Medium' of Speed", message, StringComparison.Ordinal);
+        });
+    }
+
+    [Fact]
     public void A_default_can_change_if_every_stored_command_contains_the_property() =>
         Play(WithNote, async (cluster, _) =>
         {
@@ -132,6 +181,29 @@ public sealed class CommandHistoryTests
             Assert.True(large.Contract.Encoded.Length > 1 << 10);
             Assert.Contains("'a' of Put", await cluster.DeployAsync("c", Plain), StringComparison.Ordinal);
         });
+
+    [Fact]
+    public void A_full_write_queue_does_not_keep_a_contract_out_of_the_log() =>
+        TestCluster.Play(
+            1,
+            async cluster =>
+            {
+                cluster.Nodes[0].Machines = Plain.CreateMachine;
+                await cluster.StartAllAsync();
+                await cluster.World.DelayAsync(TimeSpan.FromSeconds(1));
+
+                byte[] command = Plain.Commands[0].Bytes;
+                WriteResult result = await cluster.Leader.Actor.WriteAsync(
+                    WriteForm.Command,
+                    command,
+                    default,
+                    CancellationToken.None
+                );
+
+                Assert.Equal("\"done\"", TestCluster.Text(result.Answer));
+            },
+            settings: new GroupSettings { QueuedBytesMax = Plain.Commands[0].Bytes.Length + 1 }
+        );
 
     [Fact]
     public void A_restored_backup_keeps_the_history() => Play(WithNote, async (cluster, world) =>

@@ -34,6 +34,14 @@ internal sealed class ReleaseCluster(MemoryCluster world)
         return await SettleAsync(name);
     }
 
+    internal async Task AddWitnessAsync(string name, AppRelease release)
+    {
+        _releases[name] = release;
+        world.Configure = static (_, options) => options.JoinAs = MemberKind.Witness;
+        await world.StartAsync(name, "a");
+        world.Configure = null;
+    }
+
     internal async Task RestartAsync(string name, AppRelease release)
     {
         if (world.Nodes.ContainsKey(name))

@@ -37,6 +37,7 @@ internal static class ReleaseEdits
     private const string GiveDefault = "constant default";
 
     private static readonly Types<Put> Plain = Of<Put>(x => $"{x.Key} ", new Put("k"));
+    private static readonly Types<Checked> Validating = Of<Checked>(x => $"{x.Key} ", new Checked("k"));
     private static readonly Types<Noted> WithNote = Of<Noted>(x => $"{x.Key} {x.Note}", new Noted("k"));
     private static readonly Types<Noted> NoteSet = Of<Noted>(x => $"{x.Key}", new Noted("k", "n"), new Noted("k"));
     private static readonly Types<Box<int>> Integer = Value(2, -7);
@@ -83,6 +84,14 @@ internal static class ReleaseEdits
 
             // Other harmless edits.
             ["add an initialized property"] = Works(Plain, Of<Tagged>(x => $"{x.Key} ", new Tagged("k"))),
+            ["add a parameter to a validating constructor"] = Works(
+                Validating,
+                Of<CheckedParameter>(x => $"{x.Key} {x.Note}", new CheckedParameter("k"))
+            ),
+            ["change an initializer of a validating type"] = Works(
+                Of<CheckedSparse>(x => $"{x.Note}", new CheckedSparse("k")),
+                Of<CheckedNote>(x => $"{x.Note}", new CheckedNote("k"))
+            ),
             ["remove a property that was never set"] = Works(WithNote, Plain) with { IsIncompatible = true },
             ["insert a member into a string enum"] = Works(Value(Old.Color.Red), Value(New.Color.Red)),
             ["move an alias of the last enum member"] = Works(Numbers(Old.Level.High), Numbers(New.Level.High)),
@@ -257,6 +266,13 @@ internal static class ReleaseEdits
                 "'id'",
                 GiveDefault
             ),
+            ["add a varying default to a validating type"] = Refused(
+                Validating,
+                Of<CheckedId>(x => $"{x.Key} {x.Id}", new CheckedId("k")),
+                "CheckedId",
+                "'id'",
+                "constructor parameter"
+            ),
             ["change a default that commands rely on"] = Refused(
                 Of<Old.Omitting>(x => $"{x.Note}", new Old.Omitting()),
                 Of<New.Omitting>(x => $"{x.Note}", new New.Omitting()),
@@ -349,6 +365,29 @@ internal static class ReleaseEdits
     internal sealed record Varying(string Key)
     {
         public Guid Id { get; init; } = Guid.NewGuid();
+    }
+
+    internal record Checked(string Key)
+    {
+        public string Key { get; } = Key.StartsWith('k') ? Key : throw new ArgumentException("Invalid.", nameof(Key));
+    }
+
+    internal sealed record CheckedParameter(string Key, string Note = "") : Checked(Key);
+
+    internal sealed record CheckedId(string Key) : Checked(Key)
+    {
+        public Guid Id { get; init; } = Guid.NewGuid();
+    }
+
+    internal sealed record CheckedSparse(string Key) : Checked(Key)
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public string? Note { get; init; }
+    }
+
+    internal sealed record CheckedNote(string Key) : Checked(Key)
+    {
+        public string? Note { get; init; } = "none";
     }
 
     internal sealed record Put3

@@ -8,6 +8,9 @@ public sealed class ReleasePairTests
 {
     public static TheoryData<string> Edits => [.. ReleaseEdits.All.Keys];
 
+    public static TheoryData<string> DeployableEdits =>
+        [.. ReleaseEdits.All.Keys.Where(static name => ReleaseEdits.All[name].Verdict != Verdict.RefusedAtStart)];
+
     [Theory]
     [Trait("Tier", "All")]
     [MemberData(nameof(Edits))]
@@ -21,6 +24,35 @@ public sealed class ReleasePairTests
             MemoryCluster.Play(world => new Rollout(world, ReleaseEdits.All[name], seed).RunAsync(), (ulong)seed);
         }
     }
+
+    [Theory]
+    [Trait("Tier", "All")]
+    [MemberData(nameof(DeployableEdits))]
+    public void An_edit_has_its_declared_verdict_if_a_witness_is_upgraded_first(string name) =>
+        MemoryCluster.Play(async world =>
+        {
+            ReleaseEdit edit = ReleaseEdits.All[name];
+            AppRelease after = edit.After.Build(nesting: 0);
+            var cluster = new ReleaseCluster(world);
+            await cluster.StartAsync(edit.Before.Build(nesting: 0));
+            await cluster.AddWitnessAsync("w", after);
+
+            foreach (SentCommand addition in after.Additions)
+            {
+                Assert.Contains(
+                    edit.Member,
+                    await cluster.RequireRejectedAsync("w", addition),
+                    StringComparison.Ordinal
+                );
+            }
+
+            foreach (SentCommand command in after.Commands)
+            {
+                await cluster.SendAsync("w", command);
+            }
+
+            await cluster.RequireEqualStatesAsync(ReleaseCluster.Names);
+        });
 
     [Theory]
     [MemberData(nameof(Edits))]
