@@ -206,7 +206,10 @@ public sealed partial class ProductionGuideTests : IDisposable
                 )
             )
         );
-        Assert.Equal(["401"], statuses.Split('\n', StringSplitOptions.RemoveEmptyEntries).Distinct());
+        Assert.Equal(
+            ["401"],
+            statuses.Split('\n', StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal)
+        );
         await machines.TypeAsync(0, "! curl -fs 'http://10.0.0.2:8080/db/query?q=SELECT+1'");
         await machines.TypeAsync(0, $"graft query 'SELECT * FROM notes' {Stranger}", code: 4);
         await machines.TypeAsync(0, $"graft backup --all stolen {Stranger}", code: 4);

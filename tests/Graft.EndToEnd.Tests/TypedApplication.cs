@@ -29,7 +29,7 @@ internal static class TypedApplication
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args = arguments });
         builder.Services.AddGraft<Counter<T>, T, long>(builder.Configuration.GetSection("Graft"));
         IHost host = builder.Build();
-        await host.StartAsync();
+        await host.StartAsync(CancellationToken.None);
         RaftNode<Counter<T>, T, long> node = host.Services.GetRequiredService<RaftNode<Counter<T>, T, long>>();
         return async operation =>
         {
@@ -37,13 +37,15 @@ internal static class TypedApplication
             {
                 return operation switch
                 {
-                    "send" => $"{await node.ProposeAsync(create(null))}",
-                    "send a note" => $"{await node.ProposeAsync(create("note"))}",
-                    "count" => $"{await node.ReadAsync(static counter => counter.Count)}",
-                    "loaded" => $"{await node.ReadAsync(static counter => counter.Loaded)}",
+                    "send" => $"{await node.ProposeAsync(create(null), CancellationToken.None)}",
+                    "send a note" => $"{await node.ProposeAsync(create("note"), CancellationToken.None)}",
+                    "count" =>
+                        $"{await node.ReadAsync(static counter => counter.Count, cancellation: CancellationToken.None)}",
+                    "loaded" =>
+                        $"{await node.ReadAsync(static counter => counter.Loaded, cancellation: CancellationToken.None)}",
                     "snapshot" => $"{await node.Group.TakeSnapshotAsync()}",
-                    "halted" => $"{(await node.StartedAsync()).Group().Halted?.Message}",
-                    "ready" => $"{(await (await node.StartedAsync()).StatusAsync()).IsReady}",
+                    "halted" => $"{(await node.StartedAsync(CancellationToken.None)).Group().Halted?.Message}",
+                    "ready" => $"{(await (await node.StartedAsync(CancellationToken.None)).StatusAsync()).IsReady}",
                     "lead" => await LeadAsync(),
                     _ => await StopAsync(),
                 };
@@ -58,7 +60,7 @@ internal static class TypedApplication
         {
             if (!node.Group.IsLeader)
             {
-                await node.Group.TransferLeadershipAsync(node.Node.Id);
+                await node.Group.TransferLeadershipAsync(node.Node.Id, cancellation: CancellationToken.None);
             }
 
             return $"{node.Group.IsLeader}";
@@ -66,7 +68,7 @@ internal static class TypedApplication
 
         async Task<string> StopAsync()
         {
-            await host.StopAsync();
+            await host.StopAsync(CancellationToken.None);
             await ((IAsyncDisposable)host).DisposeAsync();
             return "";
         }

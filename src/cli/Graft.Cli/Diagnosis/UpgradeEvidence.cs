@@ -70,7 +70,7 @@ internal sealed partial record UpgradeEvidence(ClusterFacts Cluster, IReadOnlyLi
 
         return evidence with
         {
-            Routes = [.. Route().Matches(string.Concat(pages)).Select(static each => each.Value).Distinct()],
+            Routes = [.. Route().Matches(string.Concat(pages)).Select(static each => each.Value)],
             Accounts = accounts,
             Unread = unread,
         };

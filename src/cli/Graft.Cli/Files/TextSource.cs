@@ -125,7 +125,7 @@ internal sealed class TextSource : IDisposable
             using StreamReader text = OpenText();
             while (text.Peek() is ' ' or '\t' or '\r' or '\n')
             {
-                text.Read();
+                _ = text.Read();
             }
 
             return text.Peek() >= 0;

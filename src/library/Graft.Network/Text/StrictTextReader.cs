@@ -67,7 +67,9 @@ internal sealed class StrictTextReader(Stream stream, string advice = "save the 
     /// <summary>Decodes a whole file, which may be a pipe.</summary>
     internal static string ReadFile(string path)
     {
+#pragma warning disable RS0030 // Settings and credentials are the operator's files, never on a simulated disk.
         using FileStream file = File.OpenRead(path);
+#pragma warning restore RS0030
         using var reader = new StrictTextReader(file);
         return reader.ReadToEnd();
     }

@@ -1,4 +1,3 @@
-using Graft.Consensus;
 using Graft.Storage;
 
 namespace Graft.Archive;
