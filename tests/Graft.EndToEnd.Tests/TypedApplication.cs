@@ -10,6 +10,8 @@ namespace Graft.EndToEnd.Tests;
 /// </summary>
 internal static class TypedApplication
 {
+    private static CancellationToken None => CancellationToken.None;
+
     internal enum Shipping
     {
         Standard,
@@ -29,7 +31,7 @@ internal static class TypedApplication
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args = arguments });
         builder.Services.AddGraft<Counter<T>, T, long>(builder.Configuration.GetSection("Graft"));
         IHost host = builder.Build();
-        await host.StartAsync(CancellationToken.None);
+        await host.StartAsync(None);
         RaftNode<Counter<T>, T, long> node = host.Services.GetRequiredService<RaftNode<Counter<T>, T, long>>();
         return async operation =>
         {
@@ -37,15 +39,13 @@ internal static class TypedApplication
             {
                 return operation switch
                 {
-                    "send" => $"{await node.ProposeAsync(create(null), CancellationToken.None)}",
-                    "send a note" => $"{await node.ProposeAsync(create("note"), CancellationToken.None)}",
-                    "count" =>
-                        $"{await node.ReadAsync(static counter => counter.Count, cancellation: CancellationToken.None)}",
-                    "loaded" =>
-                        $"{await node.ReadAsync(static counter => counter.Loaded, cancellation: CancellationToken.None)}",
+                    "send" => $"{await node.ProposeAsync(create(null), None)}",
+                    "send a note" => $"{await node.ProposeAsync(create("note"), None)}",
+                    "count" => $"{await node.ReadAsync(static counter => counter.Count, cancellation: None)}",
+                    "loaded" => $"{await node.ReadAsync(static counter => counter.Loaded, cancellation: None)}",
                     "snapshot" => $"{await node.Group.TakeSnapshotAsync()}",
-                    "halted" => $"{(await node.StartedAsync(CancellationToken.None)).Group().Halted?.Message}",
-                    "ready" => $"{(await (await node.StartedAsync(CancellationToken.None)).StatusAsync()).IsReady}",
+                    "halted" => $"{(await node.StartedAsync(None)).Group().Halted?.Message}",
+                    "ready" => $"{(await (await node.StartedAsync(None)).StatusAsync()).IsReady}",
                     "lead" => await LeadAsync(),
                     _ => await StopAsync(),
                 };
@@ -60,7 +60,7 @@ internal static class TypedApplication
         {
             if (!node.Group.IsLeader)
             {
-                await node.Group.TransferLeadershipAsync(node.Node.Id, cancellation: CancellationToken.None);
+                await node.Group.TransferLeadershipAsync(node.Node.Id, cancellation: None);
             }
 
             return $"{node.Group.IsLeader}";
@@ -68,7 +68,7 @@ internal static class TypedApplication
 
         async Task<string> StopAsync()
         {
-            await host.StopAsync(CancellationToken.None);
+            await host.StopAsync(None);
             await ((IAsyncDisposable)host).DisposeAsync();
             return "";
         }
