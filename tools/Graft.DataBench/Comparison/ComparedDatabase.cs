@@ -79,6 +79,7 @@ internal sealed class ComparedDatabase(IComparedCluster cluster) : IAsyncDisposa
         TimeSpan elapsed = Stopwatch.GetElapsedTime(start);
         return new Measurement(
             [.. latencies.SelectMany(static some => some)],
+            latencies.Sum(static some => (long)some.Count) * workload.Operations,
             elapsed,
             cluster.ProcessorTime - processorTime,
             clients.Sum(static client => client.Retries)

@@ -14,7 +14,6 @@ internal sealed record ComparisonArguments
         "--delays",
         "--client-delays",
         "--rows",
-        "--baseline",
     ];
 
     internal static string Usage =>
@@ -37,7 +36,8 @@ internal sealed record ComparisonArguments
               --postgres DIR          directory of the PostgreSQL binaries          (installed from conda-forge)
               --graft PATH            the Graft.Cli.dll to measure                  (the one that ./graft runs)
               --baseline PATH         another build's Graft.Cli.dll to measure too
-              --baseline-client PATH  that build's Graft.Data.Core.dll              (this build's)
+              --baseline-client PATH  that build's Graft.Data.Core.dll, or for      (this build's)
+                                      ./bench python its clients/python/graft
               --client PROGRAM        runs this program instead of the workloads,
                                       without delays, as ./bench python does
               --dir PATH              where to create the data directory            (the temporary directory)
@@ -70,7 +70,7 @@ internal sealed record ComparisonArguments
 
     internal string? Baseline { get; private init; }
 
-    internal ProviderContext? BaselineClient { get; private init; }
+    internal string? BaselineClient { get; private init; }
 
     /// <summary>The program that replaces the workloads, or null.</summary>
     internal string? Client { get; private init; }
@@ -113,6 +113,8 @@ internal sealed record ComparisonArguments
             : arguments is { Baseline: null, BaselineClient: not null } ? "--baseline-client requires --baseline."
             : arguments.Client is not null && Array.Find(given, NotForClient.Contains) is { } unsupported
                 ? $"{unsupported} applies only to the ADO.NET workloads."
+            : arguments.BaselineClient is { } client && File.Exists(client) != (arguments.Client is null)
+                ? "--baseline-client must be a file for ./bench postgres, and a directory for ./bench python."
             : null;
         return error is null;
     }
@@ -127,10 +129,7 @@ internal sealed record ComparisonArguments
             "--client-delays" when ParseNumbers(value, min: 0) is { } list => this with { ClientDelays = list },
             "--rows" when ParseRows(value) is { } list => this with { ListedRows = list },
             "--baseline" when File.Exists(value) => this with { Baseline = value },
-            "--baseline-client" when File.Exists(value) => this with
-            {
-                BaselineClient = new ProviderContext(Path.GetFullPath(value)),
-            },
+            "--baseline-client" when Path.Exists(value) => this with { BaselineClient = Path.GetFullPath(value) },
             "--seconds" when ParseSeconds(value) is { } seconds => this with { Seconds = seconds },
             "--warm-up" when ParseSeconds(value) is { } seconds => this with { WarmUpSeconds = seconds },
             "--rounds" when HttpArguments.TryNumber(value, 99, out int rounds) => this with { Rounds = rounds },

@@ -53,7 +53,7 @@ internal sealed class ComparisonTable(string? baselineName)
 
     private static double MicrosecondsOf(List<Measurement> rounds) =>
         rounds.Sum(static each => each.ProcessorTime.TotalMicroseconds)
-        / rounds.Sum(static each => each.Latencies.Length);
+        / rounds.Sum(static each => each.Operations);
 
     private static string FormatRatio(double ratio) =>
         ratio.ToString(ratio < 0.1 ? "0.000 ×" : "0.00 ×", CultureInfo.InvariantCulture);

@@ -9,7 +9,8 @@ internal static class ExternalClient
 {
     /// <summary>
     /// Runs the program, which prints its own results. Its arguments are the URLs of Graft and PostgreSQL, the seconds
-    /// per measurement, the number of rounds, and the seconds of the warm-up.
+    /// per measurement, the number of rounds, and the seconds of the warm-up. With a baseline, its URL follows, and
+    /// then the path of its client if that was given.
     /// </summary>
     /// <returns>A description of the run.</returns>
     internal static async Task<string> CompareAsync(
@@ -25,8 +26,15 @@ internal static class ExternalClient
             await Progress.SayAsync($"starting the clusters");
             await using var graft = new GraftCluster("graft", arguments.Graft, provider: null);
             await using var postgres = new PostgresCluster(arguments.Postgres);
-            await graft.StartAsync(root, static port => port, static port => port, stop);
-            await postgres.StartAsync(root, static port => port, static port => port, stop);
+            await using GraftCluster? baseline = arguments.Baseline is { } path
+                ? new GraftCluster("baseline", path, provider: null)
+                : null;
+            IComparedCluster[] all = baseline is null ? [graft, postgres] : [graft, postgres, baseline];
+            foreach (IComparedCluster cluster in all)
+            {
+                await cluster.StartAsync(root, static port => port, static port => port, stop);
+            }
+
             double[] numbers = [arguments.Seconds, arguments.Rounds, arguments.WarmUpSeconds];
             await RunAsync(
                 program,
@@ -34,12 +42,16 @@ internal static class ExternalClient
                     graft.Url,
                     postgres.Url,
                     .. numbers.Select(static each => each.ToString(CultureInfo.InvariantCulture)),
+                    .. new[] { baseline?.Url, arguments.BaselineClient }.OfType<string>(),
                 ],
                 stop
             );
-            await graft.ExpectUnchangedAsync(stop);
-            await postgres.ExpectUnchangedAsync(stop);
-            return $"The servers were {graft.Name} and {postgres.Name}, with three nodes each.";
+            foreach (IComparedCluster cluster in all)
+            {
+                await cluster.ExpectUnchangedAsync(stop);
+            }
+
+            return $"The clusters had three nodes each: {string.Join(", ", all.Select(static each => each.Name))}.";
         }
         finally
         {

@@ -11,9 +11,10 @@ namespace Graft.DataBench.Comparison;
 /// <summary>Three <c>graft start</c> processes. The first is the leader.</summary>
 /// <param name="folder">The prefix of the data directories.</param>
 /// <param name="program">The path of Graft.Cli.dll.</param>
-/// <param name="provider">The provider of another build, or null for this build's.</param>
-internal sealed class GraftCluster(string folder, string program, ProviderContext? provider) : IComparedCluster
+/// <param name="provider">The path of another build's Graft.Data.Core.dll, or null for this build's.</param>
+internal sealed class GraftCluster(string folder, string program, string? provider) : IComparedCluster
 {
+    private readonly ProviderContext? _provider = provider is null ? null : new(provider);
     private readonly List<ServerChild> _servers = [];
     private string _leader = "";
     private long _term;
@@ -52,7 +53,7 @@ internal sealed class GraftCluster(string folder, string program, ProviderContex
     public DbConnection Connect(bool usesLease)
     {
         string settings = usesLease ? $"Host={_leader};Consistency=Lease" : $"Host={_leader}";
-        return provider?.Connect(settings) ?? new GraftConnection(settings);
+        return _provider?.Connect(settings) ?? new GraftConnection(settings);
     }
 
     public async Task ExpectUnchangedAsync(CancellationToken stop)

@@ -30,7 +30,7 @@ internal sealed class Ledger
             ("SELECT count(*) FROM jobs WHERE state = 1", 0),
         ];
 
-    internal void AddInsert() => Interlocked.Increment(ref _inserts);
+    internal void AddInserts(int count) => Interlocked.Add(ref _inserts, count);
 
     internal void AddIncrement() => Interlocked.Increment(ref _increments);
 

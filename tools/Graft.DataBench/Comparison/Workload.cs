@@ -14,6 +14,8 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
     internal const int HotRows = 10;
     internal const int Counters = HotRows + 10_000;
 
+    private const int InsertsPerTransaction = 200;
+
     internal static string Filler { get; } = new('x', 100);
 
     internal static Workload Insert { get; } = new("insert", "Single insert", InsertAsync);
@@ -40,6 +42,7 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
         Disjoint.WithLease(),
         Disjoint.Optimistic(),
         new("hot", "Transaction on ten hot rows", static client => IncrementAsync(client, client.Random.Next(HotRows))),
+        new("statement", "Statement in a transaction", InsertInTransactionAsync) { Operations = InsertsPerTransaction },
         TpcB,
         TpcB.Optimistic(),
         new("batch", "TPC-B in one batch", TransferInBatchAsync),
@@ -48,6 +51,9 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
         new("burst", "Synchronous burst", QueueIncrementAsync) { IsBurst = true },
         new("burst-8", "Synchronous burst, 8 pool threads", QueueIncrementAsync) { IsBurst = true, PoolThreadsMax = 8 },
     ];
+
+    /// <summary>How many operations one run counts as.</summary>
+    internal int Operations { get; private init; } = 1;
 
     internal bool UsesLease { get; private init; }
 
@@ -72,9 +78,25 @@ internal sealed record Workload(string Name, string Title, Func<SqlClient, Task>
 
     private static async Task InsertAsync(SqlClient client)
     {
-        await client.ChangeAsync(new("INSERT INTO events(client, body) VALUES (@a, @b)", client.Id, Filler));
-        client.Ledger.AddInsert();
+        await client.ChangeAsync(CreateInsert(client));
+        client.Ledger.AddInserts(1);
     }
+
+    // The transaction is long, so that its begin and commit hardly count.
+    private static async Task InsertInTransactionAsync(SqlClient client)
+    {
+        await client.InTransactionAsync(async () =>
+        {
+            for (int i = 0; i < InsertsPerTransaction; i++)
+            {
+                await client.ChangeAsync(CreateInsert(client));
+            }
+        });
+        client.Ledger.AddInserts(InsertsPerTransaction);
+    }
+
+    private static Statement CreateInsert(SqlClient client) =>
+        new("INSERT INTO events(client, body) VALUES (@a, @b)", client.Id, Filler);
 
     private static async Task ReadAsync(SqlClient client)
     {
