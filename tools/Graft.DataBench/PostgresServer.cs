@@ -5,17 +5,23 @@ using Npgsql;
 
 namespace Graft.DataBench;
 
-/// <summary>A PostgreSQL server with its own data directory. Disposing it stops the server.</summary>
+/// <summary>A PostgreSQL server with its own data directory. It stops on disposal, or when this process ends.</summary>
 /// <remarks>PostgreSQL refuses to run as root (see "initdb" in its manual), so it then runs as nobody.</remarks>
 internal sealed class PostgresServer : IAsyncDisposable
 {
     private const string User = "postgres";
     private const string UnprivilegedUser = "nobody";
 
+    // The shell's input closes however this process ends. SIGQUIT is PostgreSQL's immediate shutdown. It is
+    // repeated, because the server ignores it until it has installed its handlers.
+    private const string TiedServer =
+        """trap '' INT TERM HUP; "$@" >"$0/log" 2>&1 & read -r _; while kill -QUIT $! 2>&-; do sleep 0.1; done""";
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly string _programs;
     private readonly string _data;
+    private Process? _shell;
 
     private PostgresServer(string programs, string data, int port)
     {
@@ -37,6 +43,8 @@ internal sealed class PostgresServer : IAsyncDisposable
     /// <summary>The ID of the server's main process, which is the parent of all its other processes.</summary>
     internal int ProcessId =>
         int.Parse(File.ReadLines(Path.Join(_data, "postmaster.pid")).First(), CultureInfo.InvariantCulture);
+
+    private static string ServerUser => Environment.IsPrivilegedProcess ? UnprivilegedUser : "";
 
     /// <summary>Returns the bin directory of the newest PostgreSQL in Debian's layout; null if there is none.</summary>
     internal static string? FindPrograms()
@@ -93,62 +101,90 @@ internal sealed class PostgresServer : IAsyncDisposable
         return server;
     }
 
-    public async ValueTask DisposeAsync() =>
-        await CallAsync("pg_ctl", ["-s", "-D", _data, "-w", "-m", "immediate", "stop"], CancellationToken.None);
+    public async ValueTask DisposeAsync()
+    {
+        if (_shell is not null)
+        {
+            _shell.StandardInput.Close();
+            await _shell.WaitForExitAsync();
+            _shell.Dispose();
+        }
+    }
 
     private static async Task<PostgresServer> PrepareAsync(string programs, string data, CancellationToken stop)
     {
         // Unlike initdb, pg_basebackup doesn't restrict the permissions of an existing directory.
-        await RunAsync("mkdir", ["-m", "700", data], stop);
+        await ExpectSuccessAsync(Describe("mkdir", ["-m", "700", data]), stop);
         if (Environment.IsPrivilegedProcess)
         {
-            await RunAsync("chown", [UnprivilegedUser, data], stop);
+            await ExpectSuccessAsync(Describe("chown", [UnprivilegedUser, data]), stop);
         }
 
         return new PostgresServer(programs, data, FreePorts.Find(1)[0]);
     }
 
-    private Task LaunchAsync(CancellationToken stop)
+    private async Task LaunchAsync(CancellationToken stop)
     {
-        string options = string.Create(
-            CultureInfo.InvariantCulture,
-            $"-p {Port} -c listen_addresses=127.0.0.1 -c unix_socket_directories="
-        );
-        string log = Path.Join(_data, "log");
-        return CallAsync("pg_ctl", ["-s", "-D", _data, "-w", "-l", log, "-o", options, "start"], stop);
-    }
-
-    private Task CallAsync(string program, string[] arguments, CancellationToken stop)
-    {
-        string path = Path.Join(_programs, program);
-        return Environment.IsPrivilegedProcess
-            ? RunAsync("runuser", ["-u", UnprivilegedUser, "--", path, .. arguments], stop)
-            : RunAsync(path, arguments, stop);
-    }
-
-    // Only initdb is verbose enough to redirect. The server that pg_ctl starts keeps the output open, so reading it
-    // would never finish.
-    private static async Task RunAsync(string program, string[] arguments, CancellationToken stop)
-    {
-        bool isRead = arguments.Contains("--locale=C");
-        var start = new ProcessStartInfo(program, arguments)
+        string port = Port.ToString(CultureInfo.InvariantCulture);
+        string[] server = [Path.Join(_programs, "postgres"), "-D", _data, "-p", port, "-h", "127.0.0.1", "-k", ""];
+        ProcessStartInfo start = Describe("sh", ["-c", TiedServer, _data, .. server], ServerUser);
+        start.RedirectStandardInput = true;
+        _shell = Process.Start(start);
+        try
         {
-            WorkingDirectory = Path.GetTempPath(),
-            RedirectStandardOutput = isRead,
-        };
-        using Process process = Process.Start(start)
-            ?? throw new BenchmarkFailedException($"Failed to start {program}.");
-        if (isRead)
-        {
-            await process.StandardOutput.ReadToEndAsync(stop).WaitAsync(Patience, stop);
+            long began = Stopwatch.GetTimestamp();
+            string[] target = ["-h", "127.0.0.1", "-p", port, "-U", User];
+            while (await RunAsync(Describe(Path.Join(_programs, "pg_isready"), target), stop) != 0)
+            {
+                if (Stopwatch.GetElapsedTime(began) > Patience)
+                {
+                    throw new BenchmarkFailedException(
+                        $"PostgreSQL didn't start. {await File.ReadAllTextAsync(Path.Join(_data, "log"), stop)}"
+                    );
+                }
+
+                await Task.Delay(50, stop);
+            }
         }
+        catch
+        {
+            await DisposeAsync();
+            throw;
+        }
+    }
 
-        await process.WaitForExitAsync(stop).WaitAsync(Patience, stop);
-        if (process.ExitCode != 0)
+    private Task CallAsync(string program, string[] arguments, CancellationToken stop) =>
+        ExpectSuccessAsync(Describe(Path.Join(_programs, program), arguments, ServerUser), stop);
+
+    private static ProcessStartInfo Describe(string program, string[] arguments, string user = "") =>
+        new(program, arguments) { WorkingDirectory = Path.GetTempPath(), UserName = user };
+
+    private static async Task ExpectSuccessAsync(ProcessStartInfo start, CancellationToken stop)
+    {
+        if (await RunAsync(start, stop) is not 0 and var status)
         {
             throw new BenchmarkFailedException(
-                $"{program} {string.Join(' ', arguments)} exited with status {process.ExitCode}."
+                $"{start.FileName} {string.Join(' ', start.ArgumentList)} exited with status {status}."
             );
+        }
+    }
+
+    // Discards the program's output, and returns its exit status.
+    private static async Task<int> RunAsync(ProcessStartInfo start, CancellationToken stop)
+    {
+        start.RedirectStandardOutput = true;
+        using Process process = Process.Start(start)
+            ?? throw new BenchmarkFailedException($"Failed to start {start.FileName}.");
+        try
+        {
+            await process.StandardOutput.ReadToEndAsync(stop).WaitAsync(Patience, stop);
+            await process.WaitForExitAsync(stop);
+            return process.ExitCode;
+        }
+        finally
+        {
+            process.Kill(entireProcessTree: true);
+            await process.WaitForExitAsync(CancellationToken.None);
         }
     }
 }
