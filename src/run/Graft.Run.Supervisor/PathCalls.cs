@@ -4,7 +4,6 @@ namespace Graft.Run.Supervisor;
 
 /// <summary>Handles the intercepted calls that refer to files by path.</summary>
 /// <param name="listener">The source of the calls.</param>
-/// <param name="held">Reserves descriptor numbers.</param>
 /// <param name="databases">Decides the calls on database files.</param>
 /// <param name="roots">The replicated directories.</param>
 /// <param name="files">Is notified of the calls on other files.</param>
@@ -12,7 +11,6 @@ namespace Graft.Run.Supervisor;
 /// <param name="tracker">Follows the changes to other files, if there are replicated directories.</param>
 internal sealed class PathCalls(
     CallListener listener,
-    HeldCalls held,
     IGuardedDatabases databases,
     RunRoots roots,
     OrdinaryFiles files,
@@ -65,7 +63,7 @@ internal sealed class PathCalls(
             // SQLite opens none of these files with O_TRUNC or O_EXCL, so the caller is copying a file into place.
             if ((open.Flags & Linux.Truncate) == 0 && !isExclusive)
             {
-                OpenWatched(call, open, database, role);
+                OpenDatabase(call, open, database, role);
                 return;
             }
 
@@ -109,8 +107,9 @@ internal sealed class PathCalls(
     internal void Overwrite(in Notification call, int database, int flags)
     {
         byte[] path = Encoding.UTF8.GetBytes(databases.PathOf(database));
-        if (databases.TryRelease(path, call.Process, ownDescriptors: (flags & Linux.ReadWrite) != 0 ? 1 : 0))
+        if (databases.TryRelease(path, call.Process, ownDescriptors: DatabaseDescriptors.IsConnection(flags) ? 1 : 0))
         {
+            tracker?.OnOverwrite(path);
             listener.Continue(call.Id);
         }
         else
@@ -268,17 +267,21 @@ internal sealed class PathCalls(
         Pass(call, outcome);
     }
 
-    private void OpenWatched(in Notification call, in OpenArguments open, int database, FileRole role)
+    private void OpenDatabase(in Notification call, in OpenArguments open, int database, FileRole role)
     {
-        if (held.TryReserveWatched(call, role))
+        bool isCandidate = role == FileRole.Main && !databases.IsPromoted(database);
+        int tracked = 0;
+        if (isCandidate && tracker?.TryPrepareCandidate(call, _path, out tracked) == false)
         {
             return;
         }
 
-        bool isCandidate = role == FileRole.Main && !databases.IsPromoted(database);
         databases.Handle(
             database,
             new HeldCall(call.Id, call.Process, FileOperation.Open, role, Flags: open.Flags, Mode: open.Mode)
+            {
+                TrackedNumber = tracked,
+            }
         );
         if (isCandidate)
         {

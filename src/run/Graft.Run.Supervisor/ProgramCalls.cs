@@ -41,7 +41,7 @@ internal sealed class ProgramCalls
         _databases = databases;
         _refusals = refusals;
         var files = new OrdinaryFiles(roots, node, tracker);
-        _paths = new PathCalls(listener, held, databases, roots, files, refusals, tracker);
+        _paths = new PathCalls(listener, databases, roots, files, refusals, tracker);
         _processes = new ProcessCalls(listener, processes, refusals);
     }
 
@@ -72,7 +72,14 @@ internal sealed class ProgramCalls
             return;
         }
 
-        if (TryHandleTable(call) || _tracker?.TryHandle(call) == true)
+        if ((SystemCall)call.Number is SystemCall.Clone or SystemCall.Clone3)
+        {
+            // These calls change no file, so they don't wait during a pause.
+            _held.Clone(call);
+            return;
+        }
+
+        if (_tracker?.TryHandle(call) == true)
         {
             return;
         }
@@ -103,24 +110,11 @@ internal sealed class ProgramCalls
             case SystemCall.FileTruncate:
                 Truncate(call, first);
                 break;
-            case SystemCall.SendFile:
-                ChangeDirectly(call, first, "sendfile");
-                break;
-            case SystemCall.Splice:
-                ChangeDirectly(call, third, "splice");
-                break;
             case SystemCall.CopyFileRange:
                 ChangeDirectly(call, third, "copy_file_range");
                 break;
             case SystemCall.Allocate when (unchecked((int)call.Argument1) & ~KeepsSize) != 0:
                 ChangeDirectly(call, first, "fallocate");
-                break;
-            case SystemCall.Control:
-                ChangeDirectly(call, first, "ioctl");
-                break;
-            case SystemCall.Duplicate or SystemCall.Duplicate2 or SystemCall.Duplicate3 or SystemCall.FileControl:
-                // A duplicate would be outside the ranges of descriptors that the filter watches.
-                ChangeDirectly(call, first, "a duplicated descriptor");
                 break;
             case SystemCall.Map:
                 Map(call, unchecked((int)call.Argument4));
@@ -175,38 +169,18 @@ internal sealed class ProgramCalls
         }
     }
 
-    // These calls affect only the descriptor table, so they don't wait during a pause.
-    private bool TryHandleTable(in Notification call)
-    {
-        if ((SystemCall)call.Number is SystemCall.Clone or SystemCall.Clone3)
-        {
-            _held.Clone(call);
-            return true;
-        }
-
-        if ((SystemCall)call.Number != SystemCall.Close)
-        {
-            return false;
-        }
-
-        (int database, FileRole role) = (0, default);
-        bool isKnown =
-            ProcessFolder.TryExamine(call.Process, unchecked((int)call.Argument0), out FileStatus file)
-            && _databases.TryFind(file.Identity, out database, out role);
-        bool isPromoted = isKnown && _databases.IsPromoted(database);
-        if (!isKnown || role != FileRole.Main || !_held.TryPark(call, file.Identity, isPromoted))
-        {
-            _held.Close(call, isSidecar: isPromoted && role != FileRole.Main);
-        }
-
-        return true;
-    }
-
     private void Write(in Notification call, int descriptor)
     {
         const ulong AppendFlag = 0x10;
         if (!TryFind(call, descriptor, out int database, out FileRole role))
         {
+            return;
+        }
+
+        // The guard executes some writes through its own descriptors, and the kernel must reject this one.
+        if (ProcessFolder.IsReadOnly(call.Process, descriptor))
+        {
+            _listener.Continue(call.Id);
             return;
         }
 
@@ -234,9 +208,6 @@ internal sealed class ProgramCalls
             _databases.Handle(
                 database,
                 new HeldCall(call.Id, call.Process, FileOperation.Write, role, offset, length, call.Argument1, vectors)
-                {
-                    MovesPosition = movesPosition,
-                }
             );
         }
         else if (length == 0 || !_databases.IsPromoted(database))
@@ -324,30 +295,34 @@ internal sealed class ProgramCalls
     {
         if (TryFind(call, descriptor, out int database, out _))
         {
-            Decide(call, database, isAllowed: false, method);
+            Decide(call, database, isRefused: _databases.IsPromoted(database), method);
         }
     }
 
-    // SQLite maps the WAL index, and maps the main file read-only (PRAGMA mmap_size), but maps no other file.
+    // Some SQLite builds write pages through a mapping (PRAGMA mmap_size), and use ordinary writes if they get none
+    // (unixRemapfile in os_unix.c). They map a file for their first read, which precedes a candidate's promotion.
     private void Map(in Notification call, int descriptor)
     {
         const ulong Writable = 2;
         if (TryFind(call, descriptor, out int database, out FileRole role))
         {
-            bool isAllowed = role == FileRole.Shared || (role == FileRole.Main && (call.Argument2 & Writable) == 0);
-            Decide(call, database, isAllowed, "mmap");
+            bool isRefused =
+                role != FileRole.Shared
+                && (call.Argument2 & Writable) != 0
+                && (_databases.IsPromoted(database) || _databases.IsInUse(database));
+            Decide(call, database, isRefused, "mmap");
         }
     }
 
-    private void Decide(in Notification call, int database, bool isAllowed, string method)
+    private void Decide(in Notification call, int database, bool isRefused, string method)
     {
-        if (isAllowed || !_databases.IsPromoted(database))
+        if (isRefused)
         {
-            _listener.Continue(call.Id);
+            _refusals.RefuseChange(call, _databases.PathOf(database), method);
         }
         else
         {
-            _refusals.RefuseChange(call, _databases.PathOf(database), method);
+            _listener.Continue(call.Id);
         }
     }
 
@@ -367,15 +342,15 @@ internal sealed class ProgramCalls
     {
         bool isVisible = TryExamine(call, descriptor, out FileStatus file);
 
-        // A process may have opened a database before it became hidden, or inherited the descriptor.
-        bool isHidden = !isVisible && Linux.Error != Linux.NoEntry && _held.WasIssued(descriptor);
+        // A hidden process may have inherited a database's descriptor. Only its locks distinguish that from a socket.
+        bool mayBeDatabase = !isVisible && Linux.Error != Linux.NoEntry && _databases.HasWriteLock(call.Process);
         if (isVisible && _databases.TryFind(file.Identity, out database, out role))
         {
             return true;
         }
 
         (database, role) = (0, default);
-        if (isHidden && _listener.IsHeld(call.Id))
+        if (mayBeDatabase && _listener.IsHeld(call.Id))
         {
             _refusals.RefuseHidden(call, Linux.InputOutput);
         }

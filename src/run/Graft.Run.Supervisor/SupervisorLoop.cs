@@ -46,17 +46,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
         _processes = new RunProcesses(Wake, options.TracksWrites, ProcessCalls.ExpectsTracer);
         _listener = new CallListener(_processes.WaitForListener());
         _refusals = new CallRefusals(_listener, node);
-        var held = new HeldCalls(
-            _listener,
-            _processes.Stops,
-            _processes.Injector,
-            new Placeholder(_listener),
-            new OpenFileLimits(),
-            _refusals.Report
-        )
-        {
-            TracksWrites = options.TracksWrites,
-        };
+        var held = new HeldCalls(_listener, _processes.Stops, _processes.Injector);
         _databases = new GuardedDatabases(
             new GuardOptions(
                 options.Databases,
@@ -67,8 +57,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
             ),
             held,
             node,
-            roots,
-            held.CountOpen
+            roots
         );
         _tracker = options.TracksWrites
             ? new WriteTracker(

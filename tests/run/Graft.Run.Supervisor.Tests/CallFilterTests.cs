@@ -1,3 +1,5 @@
+using Graft.Testing;
+
 namespace Graft.Run.Supervisor.Tests;
 
 public sealed class CallFilterTests
@@ -26,6 +28,40 @@ public sealed class CallFilterTests
                 : !isRoot && !forbidsNewPrivileges ? -Linux.AccessDenied
                 : 7;
         }
+    }
+
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void Every_call_that_can_complete_a_commit_is_intercepted_on_every_descriptor(bool tracks, bool isTraced)
+    {
+        Prerequisite.RequireLinuxX64();
+        var filter = new CallFilter(spawnPath: 1, tracks, isTraced);
+        ulong[] lengths = [28, 32, 512, 1024, 2048, 4096, 8192, 16384, 32768, 65536];
+        SystemCall[] writes = [SystemCall.Write, SystemCall.WriteAt];
+        SystemCall[] others = [SystemCall.WriteVectorAt, SystemCall.WriteVectorAt2, SystemCall.FileTruncate];
+
+        Assert.All<ulong>([0, 1, 2, 3, 640, 900, 100_000], descriptor =>
+        {
+            Assert.All(writes, call => Assert.All(lengths, length => Assert.True(Notifies(call, descriptor, length))));
+            Assert.All(others, call => Assert.True(Notifies(call, descriptor, 1)));
+            Assert.False(Notifies(SystemCall.Close, descriptor, 0));
+        });
+        Assert.All<ulong>([1, 4, 24], length => Assert.False(Notifies(SystemCall.WriteAt, 3, length)));
+        Assert.All<ulong>([8, 24, 256, 4097, 131072], length => Assert.False(Notifies(SystemCall.Write, 3, length)));
+
+        bool Notifies(SystemCall call, ulong descriptor, ulong length) =>
+            filter.Notifies(
+                new Notification
+                {
+                    Architecture = Notification.ArchitectureX64,
+                    Number = (int)call,
+                    Argument0 = descriptor,
+                    Argument2 = length,
+                }
+            );
     }
 
     [Theory]

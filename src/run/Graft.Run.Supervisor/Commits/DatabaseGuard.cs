@@ -45,7 +45,7 @@ internal sealed partial class DatabaseGuard
         _reports = new GuardReports(settings, files.Path, calls, node);
         _main = new MainFile(files);
         _wal = new WalReader(files);
-        _tracker = new WalTracker(files, _wal, _ledger);
+        _tracker = new WalTracker(files, _wal, _ledger, _reports);
         _journal = new JournalTracker(files, calls);
         _pages = new PageSender(files, _wal, _ledger);
         _checkpointer = new Checkpointer(files, _main, _wal, _ledger);

@@ -13,6 +13,7 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
 
     private readonly Dictionary<string, int> _logged = new(StringComparer.Ordinal);
     private (int PageSize, FileOwnership Ownership)? _announced;
+    private bool _hasMissedCommit;
 
     internal WalChurn Churn { get; } = new();
 
@@ -69,6 +70,20 @@ internal sealed class GuardReports(GuardSettings settings, string path, IHeldCal
     /// <summary>Reports a write that failed because of a setting that the application has to change.</summary>
     internal void ReportRefusal(string text) =>
         Post(SupervisorMessage.Found, Encoding.UTF8.GetBytes(text), (ulong)Finding.Refusal);
+
+    /// <summary>Reports, once, that the WAL contains a commit whose write wasn't intercepted.</summary>
+    internal void ReportMissedCommit()
+    {
+        if (!_hasMissedCommit)
+        {
+            _hasMissedCommit = true;
+            string text =
+                $"A commit to {path} completed before it was replicated, so a failover could have lost it. The writer "
+                + "either doesn't run under Graft, or writes with other system calls than SQLite does, such as writev. "
+                + "Start other writers with graft exec, and use a standard SQLite VFS.";
+            Post(SupervisorMessage.Found, Encoding.UTF8.GetBytes(text), (ulong)Finding.Limitation);
+        }
+    }
 
     /// <summary>Suggests <c>--keep-wal</c> if SQLite deletes the WAL often.</summary>
     /// <param name="hasIndex">False under exclusive locking, which that option would prevent.</param>

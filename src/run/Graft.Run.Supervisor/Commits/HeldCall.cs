@@ -27,8 +27,8 @@ internal readonly record struct HeldCall(
 )
 {
     /// <summary>
-    /// Whether a write starts at the descriptor's position and advances it, as <c>write</c> does. Only the caller can
-    /// advance the position, so such a write can be continued or failed, but not completed on the caller's behalf.
+    /// The descriptor number for an open of a file that may turn out to be an ordinary one, or 0 for the lowest free
+    /// number. Valid only while the open is the current call.
     /// </summary>
-    internal bool MovesPosition { get; init; }
+    internal int TrackedNumber { get; init; }
 }

@@ -39,15 +39,18 @@ internal interface IGuardedDatabases
     /// </summary>
     /// <param name="realPath">The path.</param>
     /// <param name="thread">The thread that makes the call.</param>
-    /// <param name="ownDescriptors">The number of read-write descriptors that the call itself uses.</param>
+    /// <param name="ownDescriptors">The number of connections that the call's own descriptor counts as.</param>
     bool TryRelease(ReadOnlySpan<byte> realPath, int thread, int ownDescriptors = 0);
 
     /// <summary>
-    /// Returns whether SQLite may be changing a promoted database: a process holds one of its locks, or its journal is
-    /// hot. With <c>nolock=1</c> or a dot-file VFS, the journal is the only sign. A journal that was copied into place
-    /// doesn't count until its rollback begins.
+    /// Returns whether SQLite may be changing a database or candidate: a process holds one of its locks, or its journal
+    /// is hot. With <c>nolock=1</c> or a dot-file VFS, the journal is the only sign. A journal that was copied into
+    /// place doesn't count until its rollback begins.
     /// </summary>
     bool IsInUse(int database);
+
+    /// <summary>Returns whether a thread's process holds a POSIX lock that allows it to change any database.</summary>
+    bool HasWriteLock(int thread);
 
     /// <summary>
     /// Returns whether a path belongs to a database that was just released for a call that the kernel hasn't executed
@@ -76,8 +79,8 @@ internal interface IGuardedDatabases
     void Send();
 
     /// <summary>
-    /// Returns whether a file has become a database. Until then, the application may duplicate its descriptors, map it
-    /// and link it like any other file.
+    /// Returns whether a file has become a database. Until then, the application may write, map and link it like any
+    /// other file.
     /// </summary>
     bool IsPromoted(int database);
 

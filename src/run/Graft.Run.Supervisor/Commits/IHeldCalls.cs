@@ -20,12 +20,12 @@ internal interface IHeldCalls
     void Complete(in HeldCall call, long result);
 
     /// <summary>
-    /// Performs an open with the caller's permissions and umask, and completes the call with a descriptor whose writes
-    /// are intercepted. A write-only or appending open gets a descriptor on which every write fails.
+    /// Performs an open with the caller's permissions and umask, and completes the call with the descriptor. An
+    /// appending open, or a write-only open of a sidecar, gets a descriptor on which every write fails.
     /// </summary>
     /// <param name="call">The open, which is complete when this method returns, whether or not it succeeded.</param>
     /// <param name="path">The absolute path, without symbolic links and without a null terminator.</param>
     /// <param name="file">The opened file.</param>
     /// <returns>False if the open failed.</returns>
-    bool TryOpenWatched(in HeldCall call, ReadOnlySpan<byte> path, out FileIdentity file);
+    bool TryOpen(in HeldCall call, ReadOnlySpan<byte> path, out FileIdentity file);
 }

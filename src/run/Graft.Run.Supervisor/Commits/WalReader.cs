@@ -63,6 +63,23 @@ internal sealed class WalReader(IDatabaseFiles files)
     internal void ReadPage(uint frame, Span<byte> to, int start = 0) =>
         files.Read(FileRole.Wal, OffsetOf(frame) + FrameHeader.Size + start, to);
 
+    /// <summary>Returns whether a frame repeats the commit frame before it, as padding does.</summary>
+    internal bool RepeatsCommit(uint frame)
+    {
+        const int Part = 512;
+        Span<byte> bytes = stackalloc byte[2 * Part];
+        (FrameHeader before, FrameHeader header) = (ReadHeader(frame - 1), ReadHeader(frame));
+        bool isSame = (before.Page, before.Commit) == (header.Page, header.Commit);
+        for (int start = 0; isSame && start < PageSize; start += Part)
+        {
+            ReadPage(frame - 1, bytes[..Part], start);
+            ReadPage(frame, bytes[Part..], start);
+            isSame = bytes[..Part].SequenceEqual(bytes[Part..]);
+        }
+
+        return isSame;
+    }
+
     /// <summary>Invalidates a frame, so that recovery can't find a commit that includes the frame.</summary>
     /// <exception cref="IOException">The WAL can't be written.</exception>
     internal void Erase(uint frame)

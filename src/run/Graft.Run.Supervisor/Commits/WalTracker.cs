@@ -8,7 +8,7 @@ namespace Graft.Run.Supervisor;
 /// A very large commit may have no checksum (<see cref="WalReader.ComputeChecksum"/>). If it is abandoned, and an
 /// outside process commits exactly as many frames within milliseconds, only the audit finds the difference.
 /// </remarks>
-internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedger ledger)
+internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedger ledger, GuardReports reports)
 {
     private ulong _knownSalt;
     private bool _isOpenCommitSeen;
@@ -121,6 +121,17 @@ internal sealed class WalTracker(IDatabaseFiles files, WalReader wal, CommitLedg
     /// <summary>Updates the ledger to a committed state that the open commit's writer can no longer change.</summary>
     internal void Settle(in WalState now)
     {
+        // Without pwrite, the filter misses the last frame of a commit's padding, whose write SQLite splits.
+        uint last = ledger.LastFrame;
+        if (
+            ledger.Pages > 0
+            && now.Frames > last
+            && !(last > 0 && now.Frames == last + 1 && wal.RepeatsCommit(last + 1))
+        )
+        {
+            reports.ReportMissedCommit();
+        }
+
         ledger.CloseOpenCommit(now);
         IsOpenCommitComplete = false;
         WalState known = ledger.Base;

@@ -104,7 +104,7 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
             Idle?.TryOpen(this);
         }
 
-        if (!_calls.TryOpenWatched(call, _paths[(int)call.Role].AsSpan(..^1), out FileIdentity file))
+        if (!_calls.TryOpen(call, _paths[(int)call.Role].AsSpan(..^1), out FileIdentity file))
         {
             return;
         }
@@ -197,15 +197,10 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     public bool HasExclusiveLock(in HeldCall call)
     {
         FileLock held = Test(SqliteLock.Database);
-        if (held.Kind != LockKind.Write || held.Process <= 0 || held.Process == call.Process)
-        {
-            // An open file description lock belongs to no process.
-            return held.Kind == LockKind.Write;
-        }
 
-        Span<byte> path = stackalloc byte[ProcessFolder.PathMax];
-        ProcessFolder.WritePath(path, held.Process, "/task/"u8, call.Process);
-        return Linux.TryExamine(path, isLink: false, out _);
+        // An open file description lock belongs to no process.
+        return held.Kind == LockKind.Write
+            && (held.Process <= 0 || ProcessFolder.HasThread(held.Process, call.Process));
     }
 
     public bool TryLock(SqliteLock range)
@@ -243,6 +238,20 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
 
     /// <summary>Acquires, converts or releases a lock without waiting.</summary>
     internal bool TrySetLock(SqliteLock range, LockKind kind) => Describe(range, kind).TrySet(DescriptorOf(range));
+
+    /// <summary>Returns whether a thread's process holds a POSIX write lock on the main file or WAL index.</summary>
+    internal bool HasWriteLock(int thread)
+    {
+        // PENDING_BYTE, RESERVED_BYTE and the shared range. Only a write lock conflicts with a read lock.
+        FileLock main = Describe(SqliteLock.Database, LockKind.Read) with { Start = 0x40000000, Length = 512 };
+        return IsHolder(main.Test(DescriptorOf(SqliteLock.Database)))
+            || (
+                Refresh(FileRole.Shared) && (IsHolder(Test(SqliteLock.Writer)) || IsHolder(Test(SqliteLock.Checkpoint)))
+            );
+
+        bool IsHolder(FileLock held) =>
+            held is { Kind: LockKind.Write, Process: > 0 } && ProcessFolder.HasThread(held.Process, thread);
+    }
 
     /// <summary>Returns whether the main file starts like a SQLite database.</summary>
     internal bool HasHeader()

@@ -11,7 +11,7 @@ internal sealed partial class GuardedDatabases
     // The limit of the page log's commands.
     private const int NameBytesMax = 255;
 
-    // The files that the application has opened through watched descriptors, oldest first.
+    // The files that the application has opened as SQLite would, oldest first.
     private readonly Dictionary<FileIdentity, DatabasePath> _candidates = [];
     private readonly Queue<FileIdentity> _candidateOrder = [];
 
@@ -189,7 +189,7 @@ internal sealed partial class GuardedDatabases
 
     private void OpenCandidate(in HeldCall call, DatabasePath path)
     {
-        if (!_calls.TryOpenWatched(call, path.Real, out FileIdentity file))
+        if (!_calls.TryOpen(call, path.Real, out FileIdentity file))
         {
             return;
         }
@@ -220,18 +220,21 @@ internal sealed partial class GuardedDatabases
         }
 
         using DatabaseFiles? files = TryInspect(path);
-        return files is { IsLockedBySqlite: true }
-            && _candidates.GetValueOrDefault(files.Main) == path
-            && files.HasExclusiveLock(call)
+        return IsLockedCandidate(files, path)
+            && files!.HasExclusiveLock(call)
             && (FindByPath(path.Real) ?? path) == path;
     }
+
+    // The path may lead to another file by now.
+    private bool IsLockedCandidate(DatabaseFiles? files, DatabasePath path) =>
+        files is { IsLockedBySqlite: true } && _candidates.GetValueOrDefault(files.Main) == path;
 
     private void PromoteFor(in HeldCall call, DatabasePath path)
     {
         const int NoSpace = 28;
         const int NameTooLong = 36;
         FileIdentity main = DatabasePath.Examine(path.Real).Identity;
-        if (!_candidates.ContainsKey(main) && WatchedDescriptors.HasUnwatchedWriter(call.Process, main))
+        if (!_candidates.ContainsKey(main) && DatabaseDescriptors.HasOtherWriter(call.Process, main))
         {
             Refuse(
                 call,
@@ -295,7 +298,7 @@ internal sealed partial class GuardedDatabases
 
         static bool IsBeingCopied(ReadOnlySpan<byte> path) =>
             DatabasePath.Examine(path) is { Kind: FileKind.Regular } file
-            && WatchedDescriptors.HasUnwatchedWriterInRun(file.Identity);
+            && DatabaseDescriptors.HasOtherWriterInRun(file.Identity);
     }
 
     private void Refuse(in HeldCall call, DatabasePath path, int error, string reason)

@@ -10,7 +10,7 @@ namespace Graft.Run.Supervisor;
 /// <remarks>
 /// The application owns its files, so a file is <i>promoted</i> to a database when SQLite starts to write it, and is
 /// <i>released</i> when the application deletes or replaces it. Until its promotion, a file that SQLite might use is a
-/// <i>candidate</i>, which gets watched descriptors but has no restrictions.
+/// <i>candidate</i>, which the supervisor opens but doesn't restrict.
 /// </remarks>
 internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
 {
@@ -32,7 +32,6 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     private readonly IHeldCalls _calls;
     private readonly INodeLink _node;
     private readonly RunRoots _roots;
-    private readonly Func<FileIdentity, int> _countOpen;
     private readonly bool _keepsWal;
     private readonly ManualResetEventSlim? _timersStarted;
 
@@ -52,17 +51,10 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     /// <param name="calls">The application's suspended calls.</param>
     /// <param name="node">The connection to the node.</param>
     /// <param name="roots">The replicated directories.</param>
-    /// <param name="countOpen">Counts the run's watched read-write descriptors for a file.</param>
     /// <exception cref="IOException">A named file is not a database, or can't be opened.</exception>
-    internal GuardedDatabases(
-        GuardOptions options,
-        IHeldCalls calls,
-        INodeLink node,
-        RunRoots roots,
-        Func<FileIdentity, int> countOpen
-    )
+    internal GuardedDatabases(GuardOptions options, IHeldCalls calls, INodeLink node, RunRoots roots)
     {
-        (_calls, _node, _roots, _countOpen) = (calls, node, roots, countOpen);
+        (_calls, _node, _roots) = (calls, node, roots);
         (_rules, _keepsWal) = (options.Rules, options.KeepsWal);
         _timersStarted = options.TimersStarted;
         var replicated = options
@@ -283,10 +275,19 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
 
     public bool IsInUse(int database)
     {
+        if (database == Unguarded)
+        {
+            using DatabaseFiles? files = TryInspect(_found!);
+            return IsLockedCandidate(files, _found!);
+        }
+
         DatabasePath found = _databases[database]!;
         return (found.Files!.Idle?.HasOthers ?? found.Files.IsLockedBySqlite)
             || found.Guard is { HasHotJournal: true, AwaitsFirstRollback: false };
     }
+
+    public bool HasWriteLock(int thread) =>
+        _databases.Exists(database => database?.Files?.HasWriteLock(thread) == true);
 
     public string PathOf(int database) => (database == Unguarded ? _found : _databases[database])!.ToString();
 
@@ -422,7 +423,10 @@ internal sealed partial class GuardedDatabases : IGuardedDatabases, IDisposable
     {
         // Rules 1 have no way to replace a database, apart from one that the cluster doesn't have yet.
         DatabaseGuard guard = database.Guard!;
-        if ((_rules < 2 && guard.IsReplicated) || _countOpen(database.Files!.Main) > ownDescriptors)
+        if (
+            (_rules < 2 && guard.IsReplicated)
+            || DatabaseDescriptors.CountConnections(database.Files!.Main) > ownDescriptors
+        )
         {
             return false;
         }

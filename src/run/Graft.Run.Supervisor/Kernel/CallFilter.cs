@@ -16,6 +16,7 @@ internal sealed unsafe class CallFilter
 
     private const int NumberOffset = 0;
     private const int ArchitectureOffset = 4;
+    private const int InstructionOffset = 8;
 
     private readonly List<Instruction> _code = [];
     private readonly bool _tracksWrites;
@@ -25,7 +26,7 @@ internal sealed unsafe class CallFilter
     /// intercepted, so that the new process can be traced from its first instruction.
     /// </param>
     /// <param name="tracksWrites">Whether to intercept the writes to ordinary replicated files too.</param>
-    /// <param name="isTraced">Whether a tracer is expected. Otherwise a <see cref="DescriptorPool"/> is needed.</param>
+    /// <param name="isTraced">Whether a tracer is expected.</param>
     internal CallFilter(ulong spawnPath, bool tracksWrites, bool isTraced)
     {
         _tracksWrites = tracksWrites;
@@ -68,11 +69,11 @@ internal sealed unsafe class CallFilter
             // Only a tracer can add the SendFilter later, to just the processes that need it.
             If((uint)SystemCall.SendMessage, Notify);
             If((uint)SystemCall.SendMessages, Notify);
+            AddClones();
         }
 
-        AddPlaceholders(isTraced);
         For(SystemCall.Write, AddWrite);
-        For(SystemCall.WriteAt, AddWrite);
+        For(SystemCall.WriteAt, AddPositionedWrite);
         For(SystemCall.Execute, () => AddExecute(spawnPath));
         For(SystemCall.ProcessControl, AddProcessControl);
         For(SystemCall.Map, AddMap);
@@ -82,25 +83,25 @@ internal sealed unsafe class CallFilter
         For(SystemCall.Open, () => AddOpen(1, Notify));
         For(SystemCall.OpenAt, () => AddOpen(2, Notify));
         For(SystemCall.OpenByHandle, () => AddOpen(2, Fail | Linux.NotPermitted));
-        (SystemCall Call, int Descriptor)[] ifWatched =
+        (SystemCall Call, int Descriptor)[] ifTracked =
         [
             (SystemCall.WriteVector, 0),
-            (SystemCall.WriteVectorAt, 0),
-            (SystemCall.WriteVectorAt2, 0),
             (SystemCall.SendFile, 0),
             (SystemCall.Splice, 2),
-            (SystemCall.CopyFileRange, 2),
             (SystemCall.Duplicate, 0),
             (SystemCall.Duplicate2, 0),
             (SystemCall.Duplicate3, 0),
         ];
-        foreach ((SystemCall call, int descriptor) in ifWatched)
+        foreach ((SystemCall call, int descriptor) in ifTracked)
         {
-            For(call, () => AddIfWatched(descriptor));
+            For(call, () => AddIfTracked(descriptor));
         }
 
         SystemCall[] always =
         [
+            SystemCall.WriteVectorAt,
+            SystemCall.WriteVectorAt2,
+            SystemCall.CopyFileRange,
             SystemCall.OpenAt2,
             SystemCall.Create,
             SystemCall.Truncate,
@@ -248,11 +249,6 @@ internal sealed unsafe class CallFilter
             If(SyncAttributes.SetFlags, Notify);
             If(SyncAttributes.SetExtendedFlags, Notify);
         });
-        Before(SystemCall.WriteVectorAt2, () =>
-        {
-            LoadArgument(5);
-            When(Linux.SynchronousWrite, () => Return(Notify), Code.JumpIfSet);
-        });
         For(SystemCall.FlushMemory, () =>
         {
             LoadArgument(2);
@@ -303,8 +299,6 @@ internal sealed unsafe class CallFilter
         SystemCall[] calls =
         [
             SystemCall.WriteAt,
-            SystemCall.WriteVectorAt,
-            SystemCall.WriteVectorAt2,
             SystemCall.SendFile,
             SystemCall.Duplicate,
             SystemCall.Duplicate2,
@@ -315,15 +309,13 @@ internal sealed unsafe class CallFilter
             Before(call, () => NotifyIfStream(0));
         }
 
-        Before(SystemCall.CopyFileRange, () => NotifyIfStream(2));
         Before(SystemCall.Write, () =>
         {
             LoadArgument(0);
             When(1, () =>
             {
                 LoadArgument(2);
-                AllowUnlessFlag(Bulk);
-                Return(Notify);
+                When(Bulk, () => Return(Notify), Code.JumpIfSet);
             });
         });
         Before(SystemCall.Seek, () =>
@@ -338,42 +330,48 @@ internal sealed unsafe class CallFilter
         });
     }
 
-    // Most of SQLite's writes commit nothing: WAL frame headers, and the page numbers and checksums of a journal.
+    // Sockets use this call too, so only the lengths that a SQLite without pwrite needs for a commit are intercepted: a
+    // journal's zeroed header, the WAL's header, and a page.
     private void AddWrite()
     {
-        const uint JournalField = 4;
-        if (_tracksWrites)
+        const uint JournalHeader = 28;
+        NotifyIfTracked(0);
+        LoadArgument(2);
+        If(JournalHeader, Notify);
+        If(WalReader.HeaderSize, Notify);
+        for (uint page = 512; DatabaseHeader.IsPageSize((int)page); page *= 2)
         {
-            LoadArgument(0);
-            NotifyIfIn(TrackedDescriptors.Ranges);
-            When(1, () => NotifyIfIn(WatchedDescriptors.All), Code.JumpIfSet);
+            If(page, Notify);
         }
 
+        Return(Allow);
+    }
+
+    // Most of SQLite's writes commit nothing: WAL frame headers, the page numbers and checksums of a journal, and the
+    // single bytes that extend a file.
+    private void AddPositionedWrite()
+    {
+        const uint JournalField = 4;
+        NotifyIfTracked(0);
         LoadArgument(2);
         If(FrameHeader.Size, Allow);
         If(JournalField, Allow);
-        AddIfWatched(0);
+        If(1, Allow);
+        Return(Notify);
     }
 
-    // Intercepting a main file's close would require ParkedDescriptors, which are slow.
-    private void AddPlaceholders(bool isTraced)
+    // A tracked number must not replace a descriptor of another process that shares the table. The flags of clone3 are
+    // in memory.
+    private void AddClones()
     {
-        For(SystemCall.Close, () =>
+        If((uint)SystemCall.Clone3, Notify);
+        For(SystemCall.Clone, () =>
         {
             LoadArgument(0);
-            NotifyIfIn(isTraced ? [WatchedDescriptors.Spares] : DescriptorPool.Ranges);
-            Return(Allow);
+            AllowUnlessFlag(CallInjector.SharesFiles);
+            When(CallInjector.IsThread, () => Return(Allow), Code.JumpIfSet);
+            Return(Notify);
         });
-        if (!isTraced)
-        {
-            If((uint)SystemCall.Clone3, Notify);
-            For(SystemCall.Clone, () =>
-            {
-                LoadArgument(0);
-                AllowUnlessFlag(CallInjector.SharesFiles);
-                Return(Notify);
-            });
-        }
     }
 
     private void AddExecute(ulong spawnPath)
@@ -399,9 +397,34 @@ internal sealed unsafe class CallFilter
     private void AddMap()
     {
         const uint Shared = 1;
+        const uint Anonymous = 0x20;
+        const uint Writable = 2;
         LoadArgument(3);
         AllowUnlessFlag(Shared);
-        AddIfWatched(4);
+        When(Anonymous, () => Return(Allow), Code.JumpIfSet);
+        AllowOwnMappings();
+        LoadArgument(2);
+        When(Writable, () => Return(Notify), Code.JumpIfSet);
+        AddIfTracked(4);
+    }
+
+    // The supervisor's thread that starts processes has this filter too. The runtime writes code through shared
+    // mappings (W^X), and meanwhile holds locks that the main loop may need in order to respond. Its calls come from
+    // this process's copy of mmap, whose address is random.
+    private void AllowOwnMappings()
+    {
+        const uint FunctionBytesMax = 1024;
+        nint library = NativeLibrary.Load("libc", typeof(CallFilter).Assembly, DllImportSearchPath.SafeDirectories);
+        ulong start = (ulong)NativeLibrary.GetExport(library, "mmap");
+        Load(InstructionOffset + sizeof(uint));
+        When((uint)(start >> 32), () =>
+        {
+            uint low = unchecked((uint)start);
+            Load(InstructionOffset);
+            Add(Code.JumpIfAtLeast, low, 0, 2);
+            Add(Code.JumpIfAtLeast, uint.CreateSaturating((ulong)low + FunctionBytesMax), 1, 0);
+            Return(Allow);
+        });
     }
 
     // ioctl requests that take an argument (_IOC_WRITE) can clone, swap or zero extents.
@@ -410,7 +433,7 @@ internal sealed unsafe class CallFilter
         const uint TakesArgument = 0x40000000;
         LoadArgument(1);
         AllowUnlessFlag(TakesArgument);
-        AddIfWatched(0);
+        AddIfTracked(0);
     }
 
     // Intercepts the fcntl commands F_DUPFD (0) and F_DUPFD_CLOEXEC (1030).
@@ -424,7 +447,7 @@ internal sealed unsafe class CallFilter
             NotifyIfStream(0);
         }
 
-        AddIfWatched(0);
+        AddIfTracked(0);
     }
 
     // Any mode other than FALLOC_FL_KEEP_SIZE can zero or move data.
@@ -433,7 +456,7 @@ internal sealed unsafe class CallFilter
         const uint KeepSize = 1;
         if (_tracksWrites)
         {
-            NotifyIfWatched(0);
+            NotifyIfTracked(0);
             NotifyIfStream(0);
         }
 
@@ -449,16 +472,15 @@ internal sealed unsafe class CallFilter
         Return(action);
     }
 
-    private void AddIfWatched(int descriptor)
+    private void AddIfTracked(int descriptor)
     {
-        NotifyIfWatched(descriptor);
+        NotifyIfTracked(descriptor);
         Return(Allow);
     }
 
-    private void NotifyIfWatched(int descriptor)
+    private void NotifyIfTracked(int descriptor)
     {
         LoadArgument(descriptor);
-        NotifyIfIn(WatchedDescriptors.All);
         NotifyIfIn(_tracksWrites ? TrackedDescriptors.Ranges : []);
     }
 

@@ -14,6 +14,9 @@ internal sealed class CallInjector(ThreadStops stops)
     /// <summary>CLONE_FILES.</summary>
     internal const uint SharesFiles = 0x400;
 
+    /// <summary>CLONE_THREAD.</summary>
+    internal const uint IsThread = 0x10000;
+
     private readonly ConcurrentDictionary<int, (Notification Call, Injection Injection)> _requested = [];
     private readonly ConcurrentDictionary<int, Running> _running = [];
     private volatile bool _hasSharedTables;
@@ -83,10 +86,8 @@ internal sealed class CallInjector(ThreadStops stops)
     }
 
     /// <summary>Examines the flags with which a thread has created a thread or a process (clone(2)).</summary>
-    /// <returns>Whether the two share a descriptor table.</returns>
-    internal bool OnClone(in Notification call)
+    internal void OnClone(in Notification call)
     {
-        const ulong IsThread = 0x10000;
         Span<ulong> flags = [(SystemCall)call.Number == SystemCall.Clone ? call.Argument0 : 0];
         if ((SystemCall)call.Number == SystemCall.Clone3)
         {
@@ -97,8 +98,6 @@ internal sealed class CallInjector(ThreadStops stops)
         {
             _hasSharedTables = true;
         }
-
-        return (flags[0] & SharesFiles) != 0;
     }
 
     internal void Forget(int thread)

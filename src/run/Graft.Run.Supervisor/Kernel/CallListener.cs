@@ -53,27 +53,27 @@ internal sealed unsafe class CallListener
 
     /// <summary>
     /// Gives the caller a duplicate of one of the supervisor's descriptors (SECCOMP_IOCTL_NOTIF_ADDFD in
-    /// seccomp_unotify(2)). Returns 0 or an errno value. After an error, the call still needs a response.
+    /// seccomp_unotify(2)). The new descriptor is the call's result. Returns that descriptor, or a negated errno value,
+    /// after which the call still needs a response.
     /// </summary>
     /// <param name="id">The call.</param>
     /// <param name="source">The supervisor's descriptor.</param>
     /// <param name="target">The descriptor number that the caller gets, or 0 for the lowest free number.</param>
     /// <param name="openFlags">The flags of the call.</param>
-    /// <param name="isResponse">Whether to complete the call too, with the new descriptor as its result.</param>
-    internal int AddDescriptor(ulong id, int source, int target, int openFlags, bool isResponse)
+    internal int AddDescriptor(ulong id, int source, int target, int openFlags)
     {
         const uint UseTarget = 1;
         const uint AndRespond = 2;
         var request = new DescriptorRequest
         {
             Id = id,
-            Flags = (isResponse ? AndRespond : 0) | (target == 0 ? 0 : UseTarget),
+            Flags = AndRespond | (target == 0 ? 0 : UseTarget),
             Source = source,
             Target = target,
             TargetFlags = openFlags & Linux.CloseOnExecute,
         };
         nint added = AddWithSignalsBlocked(&request, out int error);
-        if (added < 0 && error == Linux.Invalid && isResponse)
+        if (added < 0 && error == Linux.Invalid)
         {
             // Before Linux 5.14 the response is a second step.
             request.Flags &= ~AndRespond;
@@ -84,7 +84,7 @@ internal sealed unsafe class CallListener
             }
         }
 
-        return added >= 0 ? 0 : error;
+        return added >= 0 ? (int)added : -error;
     }
 
     /// <summary>The total length of an <c>iovec</c> array in a process, or -1 if the array is invalid.</summary>

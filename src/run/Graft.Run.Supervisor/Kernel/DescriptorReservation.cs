@@ -1,6 +1,6 @@
 namespace Graft.Run.Supervisor;
 
-/// <summary>Makes a thread occupy a descriptor number with a placeholder, and then repeat its call.</summary>
+/// <summary>Makes a thread occupy a tracked descriptor number with a placeholder, and then repeat its call.</summary>
 /// <remarks>
 /// <c>SECCOMP_ADDFD_FLAG_SETFD</c> replaces a descriptor as <c>dup2</c> does, and another thread can take any free
 /// number at any time. <c>F_DUPFD</c> never replaces one, so the supervisor replaces only a placeholder from that call.
@@ -8,54 +8,37 @@ namespace Graft.Run.Supervisor;
 /// </remarks>
 /// <param name="thread">The calling thread.</param>
 /// <param name="process">The thread's process.</param>
-/// <param name="limits">Raises the limit for open files.</param>
 /// <param name="targets">The numbers that all reservations are about to take. Only for the tracer's thread.</param>
-/// <param name="choice">The kind of number to reserve.</param>
+/// <param name="findFree">Returns a number that seems free and that the predicate doesn't exclude, or 0.</param>
 internal sealed class DescriptorReservation(
     int thread,
     int process,
-    OpenFileLimits limits,
     HashSet<(int Process, int Number)> targets,
-    DescriptorReservation.Choice choice
+    Func<Predicate<int>, int> findFree
 ) : Injection
 {
     private const int AttemptsMax = 64;
     private const int DuplicateCloseOnExecute = 1030;
 
     private volatile int _number;
-    private volatile Choice _choice = choice;
-    private volatile Choice? _next;
 
     /// <summary>The placeholder's number, or 0 if none could be reserved.</summary>
     internal int Number => _number;
 
-    internal bool IsWatched => _choice.IsWatched;
-
-    /// <summary>Makes the suspended call arrive once more, with another kind of number.</summary>
-    internal void Restart(CallListener listener, ulong call, Choice next)
-    {
-        _next = next;
-        listener.Finish(call, Linux.TryAgain);
-    }
-
     internal override IEnumerable<Registers> ListCalls(Registers original)
     {
-        do
+        foreach (Registers call in Reserve(original))
         {
-            (_choice, _next, _number) = (_next ?? _choice, null, 0);
-            foreach (Registers call in Reserve(original))
-            {
-                yield return call;
-            }
+            yield return call;
+        }
 
-            yield return original.Repeat();
-            long result = Result;
-            if (_number != 0 && result != _number)
-            {
-                yield return original.Call(SystemCall.Close, _number);
-                Result = result;
-            }
-        } while (_next is not null && Result == -Linux.TryAgain);
+        yield return original.Repeat();
+        long result = Result;
+        if (_number != 0 && result != _number)
+        {
+            yield return original.Call(SystemCall.Close, _number);
+            Result = result;
+        }
     }
 
     private IEnumerable<Registers> Reserve(Registers original)
@@ -89,13 +72,12 @@ internal sealed class DescriptorReservation(
     {
         // A number that a blocked accept has taken still seems free.
         HashSet<int> tried = [];
-        while (_number == 0 && tried.Count < AttemptsMax && _choice.FindFree(IsExcluded) is > 0 and int target)
+        while (_number == 0 && tried.Count < AttemptsMax && findFree(IsExcluded) is > 0 and int target)
         {
             tried.Add(target);
             targets.Add((process, target));
             try
             {
-                using IDisposable? raised = limits.Allow(process, target);
                 yield return original.Call(SystemCall.FileControl, source, DuplicateCloseOnExecute, target);
             }
             finally
@@ -119,9 +101,4 @@ internal sealed class DescriptorReservation(
 
         bool IsExcluded(int number) => tried.Contains(number) || targets.Contains((process, number));
     }
-
-    /// <summary>A kind of descriptor number.</summary>
-    /// <param name="IsWatched">Whether the number is for a database's file.</param>
-    /// <param name="FindFree">Returns a number that seems free and that the predicate doesn't exclude, or 0.</param>
-    internal sealed record Choice(bool IsWatched, Func<Predicate<int>, int> FindFree);
 }

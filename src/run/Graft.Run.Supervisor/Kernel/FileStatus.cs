@@ -56,9 +56,6 @@ internal readonly struct FileStatus
 
     /// <summary>For a link in /proc/PID/fd, whether the file was opened for writing.</summary>
     internal bool IsOwnerWritable => (_mode & 0x80) != 0;
-
-    /// <summary>For a link in /proc/PID/fd, whether the file was opened for reading.</summary>
-    internal bool IsOwnerReadable => (_mode & 0x100) != 0;
 }
 
 /// <summary>The file types that the supervisor distinguishes, with the kernel's values.</summary>

@@ -1,61 +1,28 @@
-using System.Collections;
-using System.Text;
-
 namespace Graft.Run.Supervisor;
 
 /// <summary>Responds to suspended calls on database files, and opens those files on the application's behalf.</summary>
 /// <param name="listener">The source of the calls.</param>
-/// <param name="stops">Restarts calls.</param>
-/// <param name="injector">Reserves descriptor numbers.</param>
-/// <param name="placeholder">Keeps descriptor numbers occupied.</param>
-/// <param name="limits">Raises the limit for open files.</param>
-/// <param name="report">Receives the explanation when a process can't be given a descriptor.</param>
-internal sealed unsafe class HeldCalls(
-    CallListener listener,
-    ThreadStops stops,
-    CallInjector injector,
-    Placeholder placeholder,
-    OpenFileLimits limits,
-    Action<string> report
-) : IHeldCalls
+/// <param name="stops">Identifies the tracer.</param>
+/// <param name="injector">Reserves tracked descriptor numbers.</param>
+internal sealed unsafe class HeldCalls(CallListener listener, ThreadStops stops, CallInjector injector) : IHeldCalls
 {
     private const int AccessMode = 3;
-    private const int AnyFree = -1;
-    private const string UntracedRemedy =
-        " Without tracing, a process with several threads can have about 380 database files open. That includes "
-        + "closed files that Graft keeps open to preserve SQLite's locks. Run with tracing to remove this limit. "
-        + "If ptrace is forbidden and the process has fewer files, set GRAFT_RUN_TRACE=off.";
 
     private readonly CallerStatus _own = CallerStatus.OfSupervisor();
     private readonly CallerStatus _caller = new();
     private readonly byte[] _path = new byte[CallerPath.LengthMax + 16];
-    private readonly BitArray _issued = new(WatchedDescriptors.End);
     private readonly FileIdentity _mounts = ProcessFolder.ReadMountNamespace(Environment.ProcessId);
-    private readonly DescriptorPool _pool = new(limits, placeholder);
-    private readonly RecentCloses _closes = new();
-    private readonly OpenFileLimits _limits = limits;
-    private readonly SpareDescriptors _spares = new(listener, stops, placeholder);
-    private readonly ParkedDescriptors _parked = new(limits, placeholder);
     private readonly HashSet<(int Process, int Number)> _targets = [];
 
     // The descriptors of WALs and journals, until their first sync.
     private readonly HashSet<(int Process, int Descriptor)> _unsynced = [];
     private int _pruneAt;
 
-    /// <summary>
-    /// Whether main files get odd numbers if possible, and sidecars even ones. The filter then intercepts every write
-    /// to a main file, which may turn out to be an ordinary file.
-    /// </summary>
-    internal bool TracksWrites { get; init; }
-
-    /// <summary>The latest watched or tracked descriptor, and the process that received it.</summary>
+    /// <summary>The latest descriptor that a process has received, and that process.</summary>
     internal (int Process, int Descriptor) LastInstalled { get; private set; }
 
     // Whether a free number stays free, because only the suspended caller uses its descriptor table.
-    private bool IsCallerAlone =>
-        _caller.Threads == 1 && !(injector.HasSharedTables && (IsCallerTraced || _pool.IsFilled(_caller.Process)));
-
-    private bool IsCallerTraced => _caller.Tracer == stops.Tracer;
+    private bool IsCallerAlone => _caller.Threads == 1 && !injector.HasSharedTables;
 
     public bool IsHeld(in HeldCall call) => listener.IsHeld(call.Id);
 
@@ -69,26 +36,17 @@ internal sealed unsafe class HeldCalls(
     public void Complete(in HeldCall call, long result) =>
         _ = result < 0 ? listener.Finish(call.Id, (int)-result) : listener.Return(call.Id, result);
 
-    public bool TryOpenWatched(in HeldCall call, ReadOnlySpan<byte> path, out FileIdentity file)
+    public bool TryOpen(in HeldCall call, ReadOnlySpan<byte> path, out FileIdentity file)
     {
         // SQLite never opens a file write-only or for appending, but applications do so to make sure that the file
-        // exists. They get a read-only descriptor, unless they may be about to overwrite the main file. O_NONBLOCK
-        // identifies touch, which duplicates its descriptor and so can't use a watched one.
-        bool mayOverwrite =
-            call.Role == FileRole.Main
-            && (call.Flags & (AccessMode | Linux.Append | Linux.DoNotWait)) == Linux.WriteOnly;
-        bool isWritable = mayOverwrite || (call.Flags & (AccessMode | Linux.Append)) == Linux.ReadWrite;
-        int flags = isWritable ? call.Flags : call.Flags & ~(AccessMode | Linux.Append);
+        // exists. They get a read-only descriptor, unless they may be about to overwrite the main file.
+        int access = call.Flags & (AccessMode | Linux.Append);
+        bool isWritable = access == Linux.ReadWrite || (access == Linux.WriteOnly && call.Role == FileRole.Main);
+        int flags = isWritable ? call.Flags | DatabaseDescriptors.Mark : call.Flags & ~(AccessMode | Linux.Append);
         path.CopyTo(_path);
         _path[path.Length] = 0;
         file = default;
-        bool isAlive = _caller.TryRead(call.Process);
-        if ((isAlive && isWritable ? FindWatched(call) : 0) is not { } target)
-        {
-            return false;
-        }
-
-        int source = isAlive ? OpenAsCaller(flags, call.Mode) : -Linux.InputOutput;
+        int source = _caller.TryRead(call.Process) ? OpenAsCaller(flags, call.Mode) : -Linux.InputOutput;
         int error = -source;
         if (source >= 0)
         {
@@ -98,10 +56,9 @@ internal sealed unsafe class HeldCalls(
                 OpenMark.Set(source);
             }
 
-            error =
-                isWritable && FindParked(call.Process, file, flags) is { } parked ? ReturnParked(call, parked)
-                : isWritable ? ReturnWatched(call, source, target, path)
-                : listener.AddDescriptor(call.Id, source, 0, call.Flags, isResponse: true);
+            // Without a target, the kernel chooses the lowest free number, so no descriptor is replaced.
+            bool isTracked = call.TrackedNumber != 0 && Install(call.Id, source, call.TrackedNumber, call.Flags) == 0;
+            error = isTracked ? 0 : Install(call.Id, source, 0, call.Flags);
             Linux.Call(SystemCall.Close, source);
         }
 
@@ -109,99 +66,34 @@ internal sealed unsafe class HeldCalls(
         {
             listener.Finish(call.Id, error);
         }
+        else if (call.Role != FileRole.Main)
+        {
+            AddUnsynced(LastInstalled);
+        }
 
         return error == 0;
     }
 
-    /// <summary>
-    /// Must precede <see cref="TryOpenWatched"/>. Returns true if the open will arrive again, with a reserved number.
-    /// </summary>
-    internal bool TryReserveWatched(Notification call, FileRole role)
-    {
-        if (role == FileRole.Shared)
-        {
-            return false;
-        }
-
-        var choice = new DescriptorReservation.Choice(IsWatched: true, isExcluded =>
-            role == FileRole.Main
-                ? WatchedDescriptors.FindFree(call.Process, PrefersOdd(role), isExcluded)
-                : WatchedDescriptors.FindForSidecar(call.Process, PrefersOdd(role), isExcluded)
-        );
-        switch (injector.Find(call.Process))
-        {
-            case DescriptorReservation { IsWatched: true }:
-                return false;
-            case DescriptorReservation reservation:
-                // The path led to an ordinary file when the call first arrived.
-                reservation.Restart(listener, call.Id, choice);
-                return true;
-            default:
-                return _caller.TryRead(call.Process)
-                    && !IsCallerAlone
-                    && FindSpare(call.Process, role) is null
-                    && TryReserve(call, choice);
-        }
-    }
-
-    /// <summary>Responds to a call that may create a thread.</summary>
+    /// <summary>Responds to a call that may create a process with the caller's descriptor table.</summary>
     internal void Clone(in Notification call)
     {
-        if (_caller.TryRead(call.Process) && !IsCallerTraced)
-        {
-            bool wasAlone = IsCallerAlone;
-            if (injector.OnClone(call) && wasAlone)
-            {
-                _pool.Fill(call, _caller.Process);
-            }
-        }
-
+        injector.OnClone(call);
         listener.Continue(call.Id);
     }
 
-    /// <summary>Responds to the close of a main file, if its descriptor must stay open.</summary>
-    internal bool TryPark(in Notification call, FileIdentity file, bool isPromoted)
-    {
-        bool isParked =
-            _caller.TryRead(call.Process) && _parked.TryPark(call, _caller.Process, file, isPromoted, IsCallerAlone);
-        if (isParked)
-        {
-            FinishClose(call);
-        }
-
-        return isParked;
-    }
-
-    /// <summary>Counts the run's connections that can write to a main file.</summary>
-    internal int CountOpen(FileIdentity file) => WatchedDescriptors.CountInRun(file) - _parked.CountWritable(file);
-
-    /// <summary>Responds to a close of a watched number, which may become a spare if it is a sidecar's.</summary>
-    internal void Close(in Notification call, bool isSidecar)
-    {
-        int number = unchecked((int)call.Argument0);
-        if ((WasIssued(number) || _pool.IsUsed) && _caller.TryRead(call.Process))
-        {
-            _spares.Forget(_caller.Process, number);
-            _unsynced.Remove((_caller.Process, number));
-            if (
-                !IsCallerAlone
-                && (
-                    IsCallerTraced
-                        ? isSidecar && _spares.TryKeep(call, _caller.Process, number)
-                        : _pool.TryKeep(call, _caller.Process, number) && FinishClose(call)
-                )
-            )
-            {
-                return;
-            }
-        }
-
-        listener.Continue(call.Id);
-    }
-
-    /// <summary>Records a sync of a watched descriptor, and returns true if it is known to be the first.</summary>
+    /// <summary>Records a sync of a WAL or journal, and returns true if it is known to be the first.</summary>
     internal bool TakeFirstSync(int thread, int descriptor) =>
         _unsynced.Count > 0 && _caller.TryRead(thread) && _unsynced.Remove((_caller.Process, descriptor));
+
+    /// <summary>
+    /// Finds one of the <see cref="TrackedDescriptors"/> for the current call, or 0. Returns false if the call will
+    /// arrive again, with a reserved number.
+    /// </summary>
+    internal bool TryTakeTracked(in Notification call, out int number)
+    {
+        number = TakeTracked(call, mayExceedSelect: false, out InstallOutcome outcome);
+        return outcome != InstallOutcome.Restarted;
+    }
 
     /// <summary>Completes an open of an ordinary file with one of the <see cref="TrackedDescriptors"/>.</summary>
     internal InstallOutcome OpenTracked(
@@ -219,7 +111,7 @@ internal sealed unsafe class HeldCalls(
         InstallOutcome outcome = InstallOutcome.Declined;
         if (
             ProcessFolder.ReadMountNamespace(call.Process) != _mounts
-            || TakeTracked(call, mayOverwriteLarge, open.Flags, out outcome) is not (> 0 and int target)
+            || TakeTracked(call, mayOverwriteLarge, out outcome) is not (> 0 and int target)
             || OpenAsCaller(open.Flags, open.Mode) is not (>= 0 and int source)
         )
         {
@@ -227,7 +119,7 @@ internal sealed unsafe class HeldCalls(
         }
 
         file = Linux.Examine(source);
-        int error = Install(new HeldCall(call.Id, call.Process, default, default, Flags: open.Flags), source, target);
+        int error = Install(call.Id, source, target, open.Flags);
         Linux.Call(SystemCall.Close, source);
         if (error != 0 && (open.Flags & Linux.CreateNew) == Linux.CreateNew)
         {
@@ -242,12 +134,12 @@ internal sealed unsafe class HeldCalls(
     }
 
     /// <summary>Completes <c>dup</c> or <c>F_DUPFD</c> with one of the <see cref="TrackedDescriptors"/>.</summary>
-    internal InstallOutcome DuplicateTracked(in Notification call, FileIdentity file, int status)
+    internal InstallOutcome DuplicateTracked(in Notification call, FileIdentity file)
     {
         bool isControl = (SystemCall)call.Number == SystemCall.FileControl;
         bool isHigh = unchecked((int)call.Argument0) >= TrackedDescriptors.SelectEnd;
         if (
-            TakeTracked(call, isHigh, status, out InstallOutcome outcome) is not (> 0 and int target)
+            TakeTracked(call, isHigh, out InstallOutcome outcome) is not (> 0 and int target)
             || (isControl && unchecked((uint)call.Argument2) > target)
         )
         {
@@ -256,15 +148,10 @@ internal sealed unsafe class HeldCalls(
 
         int source = Linux.Duplicate(_caller.Process, unchecked((int)call.Argument0), file);
         int flags = isControl && unchecked((int)call.Argument1) != 0 ? Linux.CloseOnExecute : 0;
-        bool isInstalled =
-            source >= 0
-            && Install(new HeldCall(call.Id, call.Process, default, default, Flags: flags), source, target) == 0;
+        bool isInstalled = source >= 0 && Install(call.Id, source, target, flags) == 0;
         Linux.Call(SystemCall.Close, source);
         return isInstalled ? InstallOutcome.Installed : InstallOutcome.Declined;
     }
-
-    /// <summary>Returns whether any process has ever received a database's file under this number.</summary>
-    internal bool WasIssued(int descriptor) => descriptor is >= 0 and < WatchedDescriptors.End && _issued[descriptor];
 
     // The raw system calls change the credentials of the calling thread only.
     private static bool TryAssume(CallerStatus identity)
@@ -326,126 +213,19 @@ internal sealed unsafe class HeldCalls(
         }
     }
 
-    private bool FinishClose(in Notification call)
+    private void AddUnsynced((int Process, int Descriptor) sidecar)
     {
-        _closes.Add(_caller.Process, call.Process, unchecked((int)call.Argument0));
-        return listener.Finish(call.Id, 0);
-    }
-
-    private int ReturnParked(in HeldCall call, int number)
-    {
-        if (!listener.Return(call.Id, number))
-        {
-            return Linux.NoEntry;
-        }
-
-        LastInstalled = (_caller.Process, number);
-        _parked.Forget(_caller.Process, number);
-        return 0;
-    }
-
-    // Returns 0 or an errno value. There is no fallback to an unwatched descriptor, whose commits would be lost.
-    private int ReturnWatched(in HeldCall call, int source, int target, ReadOnlySpan<byte> path)
-    {
-        int error = InstallWatched(call, source, target);
-        if (error != Linux.BadDescriptor)
-        {
-            return error;
-        }
-
-        if (IsHeld(call))
-        {
-            report(
-                $"The application could not open {Encoding.UTF8.GetString(path)}, because Graft found no usable "
-                    + "descriptor number below the process's hard limit for open files. Raise the limit to 65536 "
-                    + "(ulimit -n, or LimitNOFILE in systemd)."
-                    + (IsCallerTraced ? "" : UntracedRemedy)
-            );
-        }
-
-        return Linux.TooManyFiles;
-    }
-
-    // Returns null if the call will arrive again, because its spare is no longer available.
-    private int? FindWatched(in HeldCall call)
-    {
-        bool? isOdd = PrefersOdd(call.Role);
-        if ((FindReserved(call.Process) ?? FindSpare(call.Process, call.Role)) is { } occupied)
-        {
-            return occupied;
-        }
-
-        if (!IsCallerTraced)
-        {
-            // A process that is alone may have inherited placeholders instead of free numbers.
-            int pooled = _pool.IsUsed ? FindPooled(call.Process, isOdd) : 0;
-            while (
-                pooled == 0
-                && !IsCallerAlone
-                && (
-                    _parked.TryReclaim(call.Id, _caller.Process, call.Process) || _closes.TryForgetIdle(_caller.Process)
-                )
-            )
-            {
-                pooled = FindPooled(call.Process, isOdd);
-            }
-
-            return pooled == 0 && IsCallerAlone ? AnyFree : pooled;
-        }
-
-        return IsCallerAlone ? AnyFree
-            : stops.TryRestart(listener, new Notification { Id = call.Id, Process = call.Process }) ? null
-            : 0;
-    }
-
-    private int? FindSpare(int thread, FileRole role) =>
-        role == FileRole.Main ? null : _spares.Find(_caller.Process, thread);
-
-    private int FindPooled(int thread, bool? isOdd) => _pool.Find(thread, isOdd, ListClosing(thread));
-
-    private int? FindParked(int thread, FileIdentity file, int flags) =>
-        _parked.Find(_caller.Process, thread, file, flags, ListClosing(thread));
-
-    private HashSet<int> ListClosing(int thread) =>
-        _closes.List(injector.HasSharedTables ? null : _caller.Process, thread);
-
-    private int InstallWatched(in HeldCall call, int source, int target)
-    {
-        target = target == AnyFree ? WatchedDescriptors.FindFree(call.Process, PrefersOdd(call.Role)) : target;
-        if (!WatchedDescriptors.Contains(target))
-        {
-            return Linux.BadDescriptor;
-        }
-
         if (_unsynced.Count > _pruneAt)
         {
-            _unsynced.RemoveWhere(static each => WatchedDescriptors.IsFree(each.Process, each.Descriptor));
+            _unsynced.RemoveWhere(static each => ProcessFolder.IsFree(each.Process, each.Descriptor));
             _pruneAt = (2 * _unsynced.Count) + 64;
         }
 
-        if (call.Role != FileRole.Main)
-        {
-            _unsynced.Add((_caller.Process, target));
-        }
-
-        _issued[target] = true;
-        _spares.Forget(_caller.Process, target);
-        return Install(call, source, target);
+        _unsynced.Add(sidecar);
     }
 
-    private bool? PrefersOdd(FileRole role) => TracksWrites ? role == FileRole.Main : null;
-
-    private int? FindReserved(int thread) => (injector.Find(thread) as DescriptorReservation)?.Number;
-
-    private bool TryReserve(in Notification call, DescriptorReservation.Choice choice) =>
-        injector.TryRequest(
-            listener,
-            call,
-            new DescriptorReservation(call.Process, _caller.Process, _limits, _targets, choice)
-        );
-
     // Returns a number that no other thread can take. Otherwise returns 0, and the outcome for the call.
-    private int TakeTracked(Notification call, bool mayExceedSelect, int flags, out InstallOutcome outcome)
+    private int TakeTracked(Notification call, bool mayExceedSelect, out InstallOutcome outcome)
     {
         outcome = InstallOutcome.Declined;
         if (!_caller.TryRead(call.Process))
@@ -453,54 +233,33 @@ internal sealed unsafe class HeldCalls(
             return 0;
         }
 
-        if (FindReserved(call.Process) is { } reserved)
+        if (injector.Find(call.Process) is DescriptorReservation reserved)
         {
-            return TrackedDescriptors.ReportsAllWrites(reserved) ? reserved : 0;
+            return reserved.Number;
         }
 
-        // Without the tracer, a synchronous write can wait only if it is intercepted.
-        if ((flags & Linux.Synchronous) != 0 && !IsCallerTraced && !IsCallerAlone)
-        {
-            int pooled = FindPooled(call.Process, isOdd: true);
-            return TrackedDescriptors.ReportsAllWrites(pooled) ? pooled : 0;
-        }
-
-        int free = Choose(null);
+        // Only the tracer can reserve a number.
+        int free = IsCallerAlone || _caller.Tracer == stops.Tracer ? Choose(null) : 0;
         if (free == 0 || IsCallerAlone)
         {
             return free;
         }
 
-        outcome = TryReserve(call, new(IsWatched: false, isExcluded => isExcluded(free) ? Choose(isExcluded) : free))
-            ? InstallOutcome.Restarted
-            : outcome;
+        var reservation = new DescriptorReservation(call.Process, _caller.Process, _targets, isExcluded =>
+            isExcluded(free) ? Choose(isExcluded) : free
+        );
+        outcome = injector.TryRequest(listener, call, reservation) ? InstallOutcome.Restarted : outcome;
         return 0;
 
         int Choose(Predicate<int>? isExcluded) =>
             TrackedDescriptors.FindFree(call.Process, call.Id, mayExceedSelect, isExcluded);
     }
 
-    private int Install(in HeldCall call, int source, int target)
+    // Returns 0 or an errno value.
+    private int Install(ulong call, int source, int target, int flags)
     {
-        LastInstalled = (_caller.Process, target);
-        _parked.Forget(_caller.Process, target);
-        int error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: true);
-        if (error != Linux.BadDescriptor)
-        {
-            return error;
-        }
-
-        // The number is above the soft limit, which must be restored before the caller continues.
-        using (_limits.Allow(_caller.Process, target))
-        {
-            error = listener.AddDescriptor(call.Id, source, target, call.Flags, isResponse: false);
-        }
-
-        if (error == 0)
-        {
-            listener.Return(call.Id, target);
-        }
-
-        return error;
+        int result = listener.AddDescriptor(call, source, target, flags);
+        LastInstalled = (_caller.Process, result);
+        return result >= 0 ? 0 : -result;
     }
 }

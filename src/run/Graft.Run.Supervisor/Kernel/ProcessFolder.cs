@@ -106,6 +106,22 @@ internal static unsafe class ProcessFolder
         return Linux.TryExamine(path, isLink: false, out file);
     }
 
+    /// <summary>Returns whether a process has no descriptor with this number.</summary>
+    internal static bool IsFree(int process, int descriptor) =>
+        !TryExamineLink(process, descriptor, out _) && Linux.Error == Linux.NoEntry;
+
+    /// <summary>Returns whether a descriptor is known to be read-only.</summary>
+    internal static bool IsReadOnly(int process, int descriptor) =>
+        TryExamineLink(process, descriptor, out FileStatus link) && !link.IsOwnerWritable;
+
+    /// <summary>Returns whether a thread belongs to a process. This needs no permission to inspect either.</summary>
+    internal static bool HasThread(int process, int thread)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        WritePath(path, process, "/task/"u8, thread);
+        return process == thread || Linux.TryExamine(path, isLink: false, out _);
+    }
+
     /// <summary>Returns whether the supervisor isn't permitted to inspect a thread.</summary>
     internal static bool IsHidden(int thread)
     {
@@ -123,15 +139,6 @@ internal static unsafe class ProcessFolder
         bool isRead = Linux.TryReadStart(path, text);
         flags = ParseOctal(Field(text, "flags:\t"u8));
         return Utf8Parser.TryParse(Field(text, "pos:\t"u8), out position, out _) && isRead;
-    }
-
-    /// <summary>Returns whether a lock was taken through a descriptor (proc_pid_fdinfo(5)).</summary>
-    internal static bool HasLock(int process, int descriptor)
-    {
-        Span<byte> path = stackalloc byte[PathMax];
-        Span<byte> text = stackalloc byte[128];
-        WritePath(path, process, "/fdinfo/"u8, descriptor);
-        return Linux.TryReadStart(path, text) && text.IndexOf("lock:\t"u8) >= 0;
     }
 
     /// <summary>Returns whether a descriptor is a Unix socket with descriptors that are still to be received.</summary>
@@ -205,6 +212,13 @@ internal static unsafe class ProcessFolder
     /// <summary>Returns whether a thread is in an uninterruptible sleep, usually for a disk.</summary>
     internal static bool IsUninterruptible(int thread) =>
         ReadStatus(thread, stackalloc byte[StatusBytes]) is [(byte)'D', ..];
+
+    private static bool TryExamineLink(int process, int descriptor, out FileStatus link)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        WritePath(path, process, "/fd/"u8, descriptor);
+        return Linux.TryExamine(path, isLink: true, out link);
+    }
 
     // Returns the fields from the state on. The format is "12 (a name) S 1 ...", and the name may contain any
     // character.

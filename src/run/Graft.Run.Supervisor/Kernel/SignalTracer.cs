@@ -115,7 +115,7 @@ internal sealed unsafe class SignalTracer(
                 or SystemCall.ReceiveMessage
                 or SystemCall.SemaphoreOperation;
 
-    // A socket or a pipe can have a watched number too.
+    // The filter also intercepts some writes to sockets and pipes.
     private static bool CanBlock(int thread, ulong argument)
     {
         int descriptor = unchecked((int)argument);
@@ -124,7 +124,7 @@ internal sealed unsafe class SignalTracer(
                 ProcessFolder.TryReadPosition(thread, descriptor, out _, out int flags)
                 && (flags & Linux.DoNotWait) != 0
             )
-            && !(TrackedDescriptors.IsStream(descriptor) && file.Kind == FileKind.Pipe && HasRoom(thread, descriptor));
+            && !(file.Kind == FileKind.Pipe && HasRoom(thread, descriptor));
     }
 
     private static bool HasRoom(int thread, int pipe)
@@ -187,10 +187,6 @@ internal sealed unsafe class SignalTracer(
         if (registers.Result == Registers.RestartIfAllowed && filter.Notifies(call) && !CanBlock(call))
         {
             Tracee.Write(thread, registers with { Result = Registers.RestartAlways });
-            if ((SystemCall)call.Number == SystemCall.Close)
-            {
-                stops.InterruptedCloses.Enqueue((thread, unchecked((int)call.Argument0)));
-            }
         }
         else if (registers.Result == -Linux.Interrupted && FailsAtIgnoredSignal((SystemCall)call.Number))
         {

@@ -23,9 +23,6 @@ internal sealed class ThreadStops(Action stopped)
     /// <summary>The threads that have stopped. A thread is added before it continues.</summary>
     internal ConcurrentQueue<int> Stopped { get; } = [];
 
-    /// <summary>The closes that the kernel will repeat. Each is added before its signal handler runs.</summary>
-    internal ConcurrentQueue<(int Thread, int Descriptor)> InterruptedCloses { get; } = [];
-
     /// <summary>Asks a thread to stop. Returns false if the supervisor isn't tracing the thread.</summary>
     internal bool TryRequest(int thread)
     {

@@ -1,9 +1,12 @@
 namespace Graft.Run.Supervisor;
 
 /// <summary>
-/// The descriptor numbers that the application gets for writing to ordinary files in the replicated directories. The
-/// filter recognizes them in the same way as <see cref="WatchedDescriptors"/>.
+/// The descriptor numbers that the application gets for writing to ordinary files in the replicated directories.
 /// </summary>
+/// <remarks>
+/// A seccomp filter sees only a descriptor's number, and intercepts every write through these. They are only an
+/// optimization: if none is available, the kernel chooses the number, and the node compares the whole file.
+/// </remarks>
 internal static class TrackedDescriptors
 {
     /// <summary>FD_SETSIZE: the lowest number that select(2) can't use.</summary>
@@ -17,7 +20,7 @@ internal static class TrackedDescriptors
     /// <summary>Returns whether the filter intercepts every write through a descriptor.</summary>
     internal static bool ReportsAllWrites(int descriptor)
     {
-        bool isFound = WatchedDescriptors.Contains(descriptor) && int.IsOddInteger(descriptor);
+        bool isFound = false;
         foreach ((int first, int count) in Ranges)
         {
             isFound |= descriptor >= first && descriptor < first + count;
@@ -42,31 +45,27 @@ internal static class TrackedDescriptors
         // A process that has closed a standard stream may rely on getting the lowest free number.
         for (int stream = 0; stream <= 2; stream++)
         {
-            if (WatchedDescriptors.IsFree(process, stream))
+            if (ProcessFolder.IsFree(process, stream))
             {
                 return 0;
             }
         }
 
         // posix_spawn rejects descriptors from the soft limit up (__spawn_valid_fd in glibc).
-        ulong limit = OpenFileLimits.ReadSoft(process);
+        ulong limit = ReadSoftLimit(process);
         foreach ((int first, int count) in Ranges)
         {
             // A server with too many connections for the first range still needs its uploads to be paced.
-            if (
-                first >= SelectEnd
-                && !mayExceedSelect
-                && WatchedDescriptors.IsUsable(process, Ranges[0].First, Ranges[0].Count)
-            )
+            if (first >= SelectEnd && !mayExceedSelect && IsUsable(process, Ranges[0].First, Ranges[0].Count))
             {
                 break;
             }
 
-            bool isUsable = (ulong)(first + count) <= limit && WatchedDescriptors.IsUsable(process, first, count);
+            bool isUsable = (ulong)(first + count) <= limit && IsUsable(process, first, count);
             for (int probe = 0; isUsable && probe < Probes; probe++)
             {
                 int descriptor = first + (((int)(seed % (ulong)count) + (probe * Stride)) % count);
-                if (isExcluded?.Invoke(descriptor) != true && WatchedDescriptors.IsFree(process, descriptor))
+                if (isExcluded?.Invoke(descriptor) != true && ProcessFolder.IsFree(process, descriptor))
                 {
                     return descriptor;
                 }
@@ -74,5 +73,18 @@ internal static class TrackedDescriptors
         }
 
         return 0;
+    }
+
+    // Whether a process's own descriptors are still far below a range of numbers.
+    private static bool IsUsable(int process, int first, int count) =>
+        ProcessFolder.IsFree(process, first - count) && ProcessFolder.IsFree(process, first - 1);
+
+    // Returns the maximum value if the limit can't be read.
+    private static unsafe ulong ReadSoftLimit(int process)
+    {
+        const int OpenFiles = 7;
+        ulong* limits = stackalloc ulong[] { ulong.MaxValue, ulong.MaxValue };
+        Linux.Call(SystemCall.Limit, process, OpenFiles, 0, (nint)limits);
+        return limits[0];
     }
 }

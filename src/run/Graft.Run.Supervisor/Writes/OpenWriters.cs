@@ -78,7 +78,7 @@ internal sealed class OpenWriters(FileIdentity file)
         {
             bool isOpen =
                 descriptor == AnyDescriptor
-                    ? WatchedDescriptors.HasUnwatchedWriter(process, file)
+                    ? DatabaseDescriptors.HasOtherWriter(process, file)
                     : ProcessFolder.TryExamine(process, descriptor, out FileStatus status) && status.Identity == file;
             if (!isOpen)
             {

@@ -3,9 +3,16 @@ namespace Graft.Run.Supervisor;
 /// <summary>Serves the node's requests to wait for running calls, and to pause the application for a capture.</summary>
 /// <param name="running">The calls that may not have ended.</param>
 /// <param name="stops">Stops threads.</param>
+/// <param name="databases">The databases, whose commits a pause holds in any case.</param>
 /// <param name="roots">The replicated directories.</param>
 /// <param name="node">The connection to the node.</param>
-internal sealed class ProgramPause(RunningCalls running, ThreadStops stops, RunRoots roots, NodeSocket node)
+internal sealed class ProgramPause(
+    RunningCalls running,
+    ThreadStops stops,
+    IGuardedDatabases databases,
+    RunRoots roots,
+    NodeSocket node
+)
 {
     // A parent in vfork can't stop while its child is paused. The node validates each capture in any case.
     private const int StopMilliseconds = 200;
@@ -87,7 +94,7 @@ internal sealed class ProgramPause(RunningCalls running, ThreadStops stops, RunR
         UntrackedWriter
             .List(process, isInRun: true, roots)
             .Exists(writer =>
-                !WatchedDescriptors.Contains(writer.Descriptor)
+                !(databases.TryFind(writer.File.Identity, out int database, out _) && databases.IsPromoted(database))
                 && _path.TryResolveDescriptor(process, writer.Descriptor, writer.File)
                 && roots.IsReplicated(_path.Real)
                 && DatabasePath.Split(_path.Real, out _) != FileRole.Shared

@@ -64,7 +64,7 @@ internal sealed class WriteTracker : IDisposable
         _writes = new PacedWrites(listener, _running, _pacer);
         _incoming = new IncomingFiles(roots, node);
         _removals = new HiddenRemovals(_running, node);
-        _pause = new ProgramPause(_running, stops, roots, node);
+        _pause = new ProgramPause(_running, stops, databases, roots, node);
     }
 
     /// <summary>The calls that were held, and must now be handled again.</summary>
@@ -162,7 +162,7 @@ internal sealed class WriteTracker : IDisposable
             return true;
         }
 
-        if (_pause.IsPaused)
+        if (_pause.IsPaused && MayChangeFile(call))
         {
             _held.Enqueue(call);
             return true;
@@ -175,11 +175,11 @@ internal sealed class WriteTracker : IDisposable
             case SystemCall.Write or SystemCall.WriteAt or SystemCall.WriteVector or SystemCall.WriteVectorAt:
             case SystemCall.WriteVectorAt2 or SystemCall.SendFile or SystemCall.Control or SystemCall.Seek:
             case SystemCall.Duplicate or SystemCall.Duplicate2 or SystemCall.Duplicate3 or SystemCall.FileControl:
-                return TryHandleFile(call, call.Argument0) || TryPass(call, call.Argument0);
+                return TryHandleFile(call, call.Argument0);
             case SystemCall.Splice or SystemCall.CopyFileRange:
-                return TryHandleFile(call, call.Argument2) || TryPass(call, call.Argument2);
+                return TryHandleFile(call, call.Argument2);
             case SystemCall.Map:
-                return TryHandleFile(call, call.Argument4) || TryPass(call, call.Argument4);
+                return TryHandleFile(call, call.Argument4);
             case SystemCall.Flush or SystemCall.FlushData or SystemCall.FlushRange:
             case SystemCall.FileTruncate or SystemCall.Allocate:
                 return TryHandleFile(call, call.Argument0);
@@ -293,6 +293,26 @@ internal sealed class WriteTracker : IDisposable
         return false;
     }
 
+    /// <summary>Finds a tracked number for a candidate, or 0. Returns false if its open will arrive again.</summary>
+    /// <remarks>A candidate that isn't empty has SQLite's header, and so needs none.</remarks>
+    internal bool TryPrepareCandidate(in Notification call, CallerPath path, out int number)
+    {
+        number = 0;
+        return path.Status.Length > 0 || !_roots.IsReplicated(path.Real) || _opener.TryTakeTracked(call, out number);
+    }
+
+    /// <summary>Records that a database is about to be overwritten through a descriptor that isn't tracked.</summary>
+    internal void OnOverwrite(ReadOnlySpan<byte> path)
+    {
+        if (_roots.IsReplicated(path))
+        {
+            FileStatus status = DatabasePath.Examine(path);
+            WrittenFile file = _files.Get(status);
+            file.IsUntracked = true;
+            Resize(file, status, 0);
+        }
+    }
+
     /// <summary>Records that the supervisor has opened a file that may or may not become a database.</summary>
     internal void OnCandidateOpened(CallerPath path)
     {
@@ -404,16 +424,16 @@ internal sealed class WriteTracker : IDisposable
         }
     }
 
-    // The databases' guards expect these calls only for watched descriptors.
-    private bool TryPass(in Notification call, ulong descriptor)
+    // The filter selects writes by their length too, and a pause must not delay those to sockets and pipes.
+    private static bool MayChangeFile(in Notification call)
     {
-        bool passes = !WatchedDescriptors.Contains(unchecked((int)descriptor));
-        if (passes)
-        {
-            _listener.Continue(call.Id);
-        }
-
-        return passes;
+        int descriptor = unchecked((int)call.Argument0);
+        return (SystemCall)call.Number is not (SystemCall.Write or SystemCall.WriteVectorAt2)
+            || (
+                ProcessFolder.TryExamine(call.Process, descriptor, out FileStatus file)
+                    ? file.Kind == FileKind.Regular
+                    : TrackedDescriptors.ReportsAllWrites(descriptor)
+            );
     }
 
     private bool TryHandleFile(in Notification call, ulong argument)
@@ -493,7 +513,11 @@ internal sealed class WriteTracker : IDisposable
         && !(_databases.TryFind(status.Identity, out int database, out _) && _databases.IsPromoted(database))
         && (
             _files.Find(status.Identity) is not null
-            || (_path.TryResolveDescriptor(thread, descriptor, status) && _roots.IsReplicated(_path.Real))
+            || (
+                _path.TryResolveDescriptor(thread, descriptor, status)
+                && _roots.IsReplicated(_path.Real)
+                && DatabasePath.Split(_path.Real, out _) != FileRole.Shared
+            )
         )
             ? _files.Get(status)
             : null;
@@ -535,7 +559,7 @@ internal sealed class WriteTracker : IDisposable
         bool hasTarget = (SystemCall)call.Number is SystemCall.Duplicate2 or SystemCall.Duplicate3;
         int target = hasTarget ? unchecked((int)call.Argument1) : -1;
         ProcessFolder.TryReadPosition(call.Process, descriptor, out long position, out int flags);
-        switch (hasTarget ? InstallOutcome.Declined : _opener.DuplicateTracked(call, status.Identity, flags))
+        switch (hasTarget ? InstallOutcome.Declined : _opener.DuplicateTracked(call, status.Identity))
         {
             case InstallOutcome.Installed:
                 file.Writers.OnDuplicate(descriptor, _opener.LastInstalled);

@@ -13,7 +13,7 @@ public sealed class CallerTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Theory]
-    [InlineData("resource.setrlimit(resource.RLIMIT_NOFILE, (100, 1024))", "(100, 1024)")]
+    [InlineData("resource.setrlimit(resource.RLIMIT_NOFILE, (20, 20))", "(20, 20)")]
     [InlineData("resource.setrlimit(resource.RLIMIT_NOFILE, (2000, 4096)); fill(1100)", "(2000, 4096)")]
     public void Commits_are_held_with_a_low_limit_or_many_open_files(string setup, string limits)
     {
@@ -32,20 +32,6 @@ public sealed class CallerTests : IDisposable
         AssertCommitsAreHeld(node);
 
         Assert.EndsWith($"{limits}\n", node.Output, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public void A_database_cannot_be_written_if_no_watched_descriptor_is_possible()
-    {
-        _folder.RunUnprivileged();
-        using NodeDouble node = _folder.Start("sh", "-c", "ulimit -n 100; exec python3 -c \"$0\"", ProgramFolder.Shell);
-
-        // If SQLite can't open a file for writing, it opens the file read-only.
-        Assert.Equal("attempt to write a readonly database", node.Ask("create table t(a)"));
-
-        node.EndInput();
-        Assert.Equal(0, node.WaitForExit());
-        Assert.Contains(node.Found, static found => found.Text.Contains("ulimit -n", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -203,6 +189,40 @@ public sealed class CallerTests : IDisposable
         Assert.Equal((0, "4096\nrefused\n"), (node.WaitForExit(), node.Output));
 
         Assert.Contains(node.Found, static found => found.Text.Contains("--run-as", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("app.db", 0x40000001)]
+    [InlineData("app.db-shm", 120)]
+    public void The_writes_of_a_process_that_cannot_be_inspected_fail_only_under_its_write_lock(string file, int at)
+    {
+        _folder.RunUnprivileged();
+        _folder.Type("sh", "-c", "cp \"$(realpath /usr/bin/python3)\" hidden && chmod 111 hidden");
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            $"""
+            import os, sqlite3, subprocess, sys
+            c = sqlite3.connect("app.db", isolation_level=None)
+            c.executescript("pragma journal_mode=wal; create table t(a)")
+            fd = os.open("{file}", os.O_RDWR)
+            def run(steps): subprocess.run(["./hidden", "-c", sys.argv[1] + steps, str(fd)], pass_fds=[fd])
+            run("write(); lock(fcntl.LOCK_SH); write(); lock(fcntl.LOCK_EX); write(); lock(fcntl.LOCK_UN); write()")
+            c.execute("begin immediate")
+            run("write()")
+            """,
+            $"""
+            import fcntl, os, sys
+            pipe = os.pipe()
+            def lock(kind): fcntl.lockf(int(sys.argv[1]), kind, 1, {at})
+            def write():
+                try: print(os.write(pipe[1], bytes(512)))
+                except OSError as error: print(error.errno)
+
+            """
+        );
+
+        Assert.Equal((0, "512\n512\n5\n512\n512\n", ""), (node.WaitForExit(), node.Output, node.Errors));
     }
 
     [Fact]

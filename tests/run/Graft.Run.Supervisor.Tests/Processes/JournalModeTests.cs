@@ -9,6 +9,7 @@ public sealed class JournalModeTests : IDisposable
     private const string Exclusive = "pragma locking_mode=exclusive;";
 
     private readonly ProgramFolder _folder = new() { StartsInWalMode = false };
+    private string _shell = ProgramFolder.Shell;
 
     public static TheoryData<string> Modes =>
         [
@@ -20,6 +21,9 @@ public sealed class JournalModeTests : IDisposable
             Exclusive + "pragma journal_mode=wal",
             "pragma journal_mode=wal; create table first(a);" + Exclusive + "select 1",
         ];
+
+    public static MatrixTheoryData<string, bool> ModesAndTracing =>
+        new(Modes.Select(static row => row.Data), [true, false]);
 
     public void Dispose() => _folder.Dispose();
 
@@ -38,6 +42,41 @@ public sealed class JournalModeTests : IDisposable
 
         Assert.Equal("[(2,)]", _folder.QueryCopy("select * from t"));
         Finish(node);
+    }
+
+    [Theory]
+    [MemberData(nameof(ModesAndTracing))]
+    public void A_failover_keeps_exactly_the_confirmed_commits_of_a_SQLite_without_pwrite(string mode, bool isTracing)
+    {
+        const string Insert = "insert into t values(randomblob(20000))";
+        _folder.IsTracing = isTracing;
+        _shell = $"""
+            {Writers.ReplacePwrite}
+            import threading
+            replace_pwrite(seek(os.write))
+            threading.Thread(target=threading.Event().wait, daemon=True).start()
+            {ProgramFolder.Shell}
+            c.close()
+            """;
+        using (NodeDouble first = StartShell($"pragma cache_size=1; {mode}; create table t(a); {Insert}"))
+        {
+            first.IsRefusing = true;
+            Assert.Equal("disk I/O error", first.Ask(Insert));
+            Assert.Equal("[(1,)]", first.Ask("select count(*) from t"));
+            first.IsRefusing = false;
+            Assert.Equal("[]", first.Ask(Insert));
+            string confirmed = first.Output;
+            first.Hold(true);
+            first.Type(Insert);
+            first.WaitFor(() => first.Held == 1);
+            Assert.Equal((confirmed, null), (first.Output, first.Failure));
+        }
+
+        _folder.Restore();
+
+        using NodeDouble second = StartShell(Insert);
+        Assert.Equal("[(3, 'ok')]", second.Ask("select count(*), (select * from pragma_integrity_check) from t"));
+        Finish(second);
     }
 
     [Theory]
@@ -169,7 +208,7 @@ public sealed class JournalModeTests : IDisposable
 
     private NodeDouble StartShell(string sql, params string[] others)
     {
-        NodeDouble node = _folder.StartWith(["app.db", .. others], "python3", "-c", ProgramFolder.Shell);
+        NodeDouble node = _folder.StartWith(["app.db", .. others], "python3", "-c", _shell);
         foreach (string statement in sql.Split(';'))
         {
             Assert.StartsWith("[", node.Ask(statement), StringComparison.Ordinal);

@@ -11,11 +11,12 @@ public sealed class SignalTests : IDisposable
         libc = ctypes.CDLL(None)
         def work():
             signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
-            failures = 0
+            failures, pipe = 0, os.pipe()
             for _ in range(500):
                 fd = libc.open(b"part", os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644)
                 results = fd, libc.ftruncate(fd, 0), libc.close(fd), libc.rename(b"part", b"file"), libc.unlink(b"file")
                 failures += sum(result < 0 for result in results)
+                failures += libc.write(pipe[1], bytes(512), 512) < 0 or not os.read(pipe[0], 512)
             signal.setitimer(signal.ITIMER_REAL, 0)
             print(failures)
         signal.signal(signal.SIGALRM, lambda *_: None)
@@ -70,12 +71,12 @@ public sealed class SignalTests : IDisposable
             import ctypes, errno, os, signal
             libc = ctypes.CDLL(None, use_errno=True)
             os.mkfifo("fifo")
-            os.dup2(os.pipe()[1], 900)
+            pipe = os.pipe()
             signal.signal(signal.SIGALRM, lambda *_: None)
             signal.setitimer(signal.ITIMER_REAL, 0.01, 0.01)
             libc.open(b"fifo", os.O_WRONLY)
             print(errno.errorcode[ctypes.get_errno()])
-            while libc.write(900, bytes(4096), 4096) > 0: pass
+            while libc.write(pipe[1], bytes(4096), 4096) > 0: pass
             print(errno.errorcode[ctypes.get_errno()])
             signal.setitimer(signal.ITIMER_REAL, 0)
             """

@@ -121,7 +121,7 @@ public sealed class SyncTests : IDisposable
         node.HoldBarriers(true);
 
         node.Type(
-            "p = Pool(3); f = p.submit(open, 'data/a', O_CREAT | O_WRONLY | O_SYNC).result(); "
+            "f = open('data/a', O_CREAT | O_WRONLY | O_SYNC); p = Pool(3); "
                 + "list(p.map(write, [f] * 10, [b'%d' % n for n in range(10)]))"
         );
         node.WaitFor(() => node.HeldBarriers > 0 || node.Output.Length > 0);

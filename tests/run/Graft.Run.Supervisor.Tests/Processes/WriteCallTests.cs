@@ -2,22 +2,20 @@ using System.Runtime.InteropServices;
 
 namespace Graft.Run.Supervisor.Tests;
 
-/// <summary>Each system call that can change a database file is held or rejected.</summary>
+/// <summary>Each system call that can change a database file is held, rejected or detected afterwards.</summary>
 [Trait("Tier", "All")]
 public sealed class WriteCallTests : IDisposable
 {
-    // Reads the name of a system call from each line of input and inserts a row. SQLite writes with that call: the
-    // script replaces pwrite through xSetSystemCall, the 19th word of sqlite3_vfs (https://sqlite.org/c3ref/vfs.html).
-    private const string Writer = """
-        import _sqlite3, os, sqlite3, sys
-        from ctypes import *
+    // Reads the name of a system call from each line of input, and inserts a row that SQLite writes with that call. A
+    // checkpoint follows, unless the line has a second word.
+    private const string Writer = $$"""
+        {{Writers.ReplacePwrite}}
+        import sqlite3, sys
         libc = CDLL(None, use_errno=True)
         def pwritev(fd, data, at):
             pieces = [data[:7], data[7:]]
             vectors = (c_size_t * 4)(*[n for p in pieces for n in (cast(p, c_void_p).value, len(p))])
             return libc.syscall(296, fd, vectors, c_long(2), c_long(at), c_long(0))
-        def seek(write):
-            return lambda fd, data, at: (os.lseek(fd, at, 0), write(fd, data))[1]
         def source(data):
             fd = os.memfd_create("source")
             os.pwrite(fd, data, 0)
@@ -33,25 +31,17 @@ public sealed class WriteCallTests : IDisposable
             "write-pieces": seek(lambda fd, data: os.write(fd, data[:1000])),
             "sendfile": seek(lambda fd, data: os.sendfile(fd, source(data), 0, len(data))),
         }
-        @CFUNCTYPE(c_ssize_t, c_int, c_void_p, c_size_t, c_long)
-        def replacement(fd, address, length, at):
-            try: return calls[call](fd, string_at(address, length), at)
-            except OSError: return -1
-        library = CDLL(getattr(_sqlite3, "__file__", None))
-        library.sqlite3_vfs_find.restype = POINTER(c_void_p)
-        vfs = library.sqlite3_vfs_find(None)
-        for name in b"pwrite", b"pwrite64":
-            CFUNCTYPE(c_int, c_void_p, c_char_p, c_void_p)(vfs[18])(vfs, name, replacement)
+        replace_pwrite(lambda *arguments: calls[call](*arguments))
         call = "pwrite64"
         c = sqlite3.connect(sys.argv[1], uri=True, isolation_level=None)
         c.execute("pragma synchronous=full")
         c.execute("create table t(a)")
         print("ready", flush=True)
         for line in sys.stdin:
-            call = line.strip()
+            call, *options = line.split()
             try:
                 c.execute("insert into t values(randomblob(9000))")
-                c.execute("pragma wal_checkpoint").fetchall()
+                if not options: c.execute("pragma wal_checkpoint").fetchall()
                 print("committed", flush=True)
             except sqlite3.Error:
                 print("failed", flush=True)
@@ -60,7 +50,7 @@ public sealed class WriteCallTests : IDisposable
 
     // Makes each change to the file in the first argument, and prints those whose result isn't the second argument.
     private const string Changes = """
-        import ctypes, errno, fcntl, os, subprocess, sys
+        import ctypes, errno, os, subprocess, sys
         name, expected = sys.argv[1:]
         if name.startswith("app.db"):
             fill = "import sqlite3; c = sqlite3.connect('app.db'); c.execute('create table t as select zeroblob(9999)')"
@@ -75,26 +65,17 @@ public sealed class WriteCallTests : IDisposable
         def call(*arguments):
             if libc.syscall(*[ctypes.c_long(a) if isinstance(a, int) else a for a in arguments]) < 0:
                 raise OSError(ctypes.get_errno(), "")
-        def splice():
-            out, into = os.pipe()
-            os.write(into, page)
-            call(275, out, 0, fd, 0, 4096, 0)
         how = (ctypes.c_uint64 * 3)(os.O_RDWR | os.O_TRUNC, 0, 0)
         changes = {
-            "write": lambda: os.write(fd, b"x" * 100),
-            "dup": lambda: os.dup(fd),
-            "dup2": lambda: os.dup2(fd, 50),
-            "write of frames": lambda: os.write(fd, b"x" * 8240),
-            "writev": lambda: os.writev(fd, [b"x" * 50, b"y"]),
+            "write": lambda: os.write(fd, page),
+            "write to a duplicate": lambda: os.write(os.dup(fd), page),
+            "pwrite64 of frames": lambda: os.pwrite(os.dup2(fd, 50), b"x" * 8240, 32),
             "pwrite64": lambda: os.pwrite(fd, b"garbage", 100),
             "pwritev2": lambda: os.pwritev(fd, [page], 0, os.RWF_DSYNC),
             "pwritev2 that appends": lambda: os.pwritev(fd, [page], 56, os.RWF_APPEND),
-            "sendfile": lambda: os.sendfile(fd, source, 0, 100),
-            "splice": splice,
             "copy_file_range": lambda: call(326, source, 0, fd, 0, 100, 0),
             "fallocate": lambda: call(285, fd, 3, 0, 4096),
             "mmap": lambda: call(9, 0, 4096, 3, 1, fd, 0),
-            "FICLONE": lambda: fcntl.ioctl(fd, 0x40049409, source),
             "link": lambda: os.link(name, "second-name"),
             "linkat": lambda: call(265, -100, b"/proc/self/fd/%d" % fd, -100, b"third-name", 0x400),
             "open by descriptor": lambda: os.open("/dev/fd/%d" % fd, os.O_RDWR | os.O_TRUNC),
@@ -123,7 +104,7 @@ public sealed class WriteCallTests : IDisposable
     {
         using NodeDouble node = StartWriter("app.db");
 
-        foreach (string call in (string[])["pwritev", "pwritev2", "pwritev2-position", "write", "writev"])
+        foreach (string call in (string[])["pwritev", "pwritev2", "pwritev2-position", "write"])
         {
             // A commit that isn't held would succeed although the node refuses it.
             node.IsRefusing = true;
@@ -170,27 +151,117 @@ public sealed class WriteCallTests : IDisposable
     {
         using NodeDouble node = StartWriter("app.db");
 
-        foreach (string call in (string[])["pwrite64-pieces", "write-pieces", "sendfile"])
-        {
-            Assert.Equal((call, "failed"), (call, node.Ask(call)));
-        }
+        Assert.Equal("failed", node.Ask("pwrite64-pieces"));
 
         Assert.Equal("committed", node.Ask("pwrite64"));
         Finish(node);
-        Assert.Contains(node.Log, line => line.Contains("with sendfile", StringComparison.Ordinal));
+        Assert.Contains(node.Log, line => line.Contains("a single header or page", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("writev")]
+    [InlineData("write-pieces")]
+    [InlineData("sendfile")]
+    public void A_WAL_commit_that_the_filter_misses_is_reported_and_replicated_afterwards(string call)
+    {
+        using NodeDouble node = StartWriter("app.db");
+
+        Assert.Equal("committed", node.Ask($"{call} only"));
+
+        Assert.Equal("committed", node.Ask("pwrite64"));
+        Finish(node);
+        Assert.Contains("completed before it was replicated", Assert.Single(node.Found).Text, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void The_writes_that_SQLite_splits_at_a_sector_boundary_pass()
+    public void A_journal_commit_that_the_filter_misses_ends_the_run()
+    {
+        _folder.StartsInWalMode = false;
+        using NodeDouble node = StartWriter("app.db");
+
+        node.Type("writev");
+
+        Assert.Equal(128 + Linux.Kill, node.WaitForExit());
+        Assert.Contains("no longer matches", node.Failure, StringComparison.Ordinal);
+        Assert.Equal("[(0,)]", _folder.QueryCopy("select count(*) from t"));
+    }
+
+    [Theory]
+    [InlineData("os.write(fd, b'x' * 100)")]
+    [InlineData("os.pwrite(fd, b'four', 1000)")]
+    [InlineData("r, w = os.pipe(); os.write(w, b'x'); os.splice(r, fd, 1)")]
+    public void A_change_of_the_main_file_that_the_filter_misses_ends_the_run(string change)
+    {
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            $"import os; fd = os.open('app.db', os.O_RDWR); os.lseek(fd, 1000, 0); {change}; "
+                + "os.open('app.db', os.O_RDWR); input()"
+        );
+
+        Assert.Equal(128 + Linux.Kill, node.WaitForExit());
+
+        Assert.Contains("no longer matches", node.Failure, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("pwrite64")]
+    [InlineData("write")]
+    public void The_writes_that_SQLite_splits_at_a_sector_boundary_pass(string call)
     {
         using NodeDouble node = StartWriter("file:app.db?psow=0");
 
         for (int commit = 0; commit < 10; commit++)
         {
-            Assert.Equal("committed", node.Ask("pwrite64"));
+            Assert.Equal("committed", node.Ask(commit % 3 == 0 ? call : $"{call} only"));
         }
 
         Finish(node);
+        Assert.Empty(node.Found);
+    }
+
+    [Fact]
+    public void A_file_that_SQLite_is_reading_cannot_be_mapped_for_writing_before_it_is_promoted()
+    {
+        Directory.CreateDirectory(Path.Join(_folder.Folder, "data"));
+        File.WriteAllBytes(Path.Join(_folder.Folder, "data/a.db"), DatabaseHeader.CreateEmpty());
+        _folder.Options = ["--files", $"data={_folder.Folder}/data", "--track-writes"];
+        using NodeDouble node = _folder.StartWith(
+            [],
+            "python3",
+            "-c",
+            """
+            import fcntl, mmap, os
+            fd = os.open("data/a.db", os.O_RDWR)
+            mmap.mmap(fd, 0).close()
+            fcntl.lockf(fd, fcntl.LOCK_SH, 510, 0x40000002)
+            reader = mmap.mmap(fd, 0, prot=mmap.PROT_READ)
+            try: mmap.mmap(fd, 0)
+            except OSError as error: print(error.strerror)
+            """
+        );
+
+        Assert.Equal((0, "Device or resource busy\n", ""), (node.WaitForExit(), node.Output, node.Errors));
+    }
+
+    [Fact]
+    public void A_write_through_a_read_only_descriptor_does_not_reset_the_WAL()
+    {
+        using NodeDouble node = _folder.Start(
+            "python3",
+            "-c",
+            """
+            import os, sqlite3
+            c = sqlite3.connect("app.db"); c.execute("create table t(a)")
+            try: os.write(os.open("app.db-wal", os.O_RDONLY), bytes(32))
+            except OSError as error: print(error.strerror)
+            c.close()
+            """
+        );
+
+        Assert.Equal((0, "Bad file descriptor\n", ""), (node.WaitForExit(), node.Output, node.Errors));
+
+        _folder.AssertCopied();
     }
 
     [Theory]
@@ -295,7 +366,7 @@ public sealed class WriteCallTests : IDisposable
             wrong = 0
             for _ in range(300):
                 fd = os.open("app.db", os.O_RDWR)
-                if fd < 896: wrong += 1
+                if fd < 3: wrong += 1
                 else: os.close(fd)
             os.kill(sender, signal.SIGKILL)
             os.wait()

@@ -10,7 +10,7 @@ public sealed class WriteTrackingTests : IDisposable
 {
     // Executes each line of input, and prints one line in response.
     private const string Interpreter = """
-        import ctypes, fcntl, mmap, os, shutil, sqlite3, subprocess, sys, threading
+        import ctypes, fcntl, mmap, os, shutil, socket, sqlite3, subprocess, sys, threading
         libc = ctypes.CDLL(None)
         out = os.dup(1)
         def start(work):
@@ -364,6 +364,28 @@ public sealed class WriteTrackingTests : IDisposable
 
         _node.Send(NodeMessage.Resume, 0, 0);
         _node.WaitFor(() => Size("a") > a && Size("b") > b);
+    }
+
+    [Fact]
+    public void A_pause_does_not_hold_writes_to_sockets_and_pipes()
+    {
+        Run("a, b = socket.socketpair(); r, w = os.pipe()");
+
+        _node.Request(NodeMessage.Pause);
+
+        Run("assert os.write(a.fileno(), bytes(4096)) == os.write(w, bytes(4096)) == 4096");
+    }
+
+    [Fact]
+    public void Ranges_are_unknown_after_a_database_is_overwritten_through_its_descriptor()
+    {
+        Run("c = sqlite3.connect('data/a.db'); c.execute('create table t(a)'); c.close()");
+        Written("pass", "a.db");
+
+        Run("f = os.open('data/a.db', os.O_WRONLY); os.ftruncate(f, 0); os.pwrite(f, bytes(200000), 0)");
+        Written("os.pwrite(f, b'ab', 0)", "a.db");
+
+        Assert.Equal("unknown", Written("os.write(f, b'unseen'); os.pwrite(f, b'ab', 9)", "a.db"));
     }
 
     [Fact]

@@ -4,6 +4,28 @@ namespace Graft.Run.Supervisor.Tests;
 internal static class Writers
 {
     /// <summary>
+    /// Defines <c>replace_pwrite(write)</c>, which makes SQLite call <c>write(fd, data, offset)</c> instead. It uses
+    /// <c>xSetSystemCall</c>, the 19th word of <c>sqlite3_vfs</c> (https://sqlite.org/c3ref/vfs.html).
+    /// </summary>
+    internal const string ReplacePwrite = """
+        import _sqlite3, os
+        from ctypes import *
+        def seek(write):
+            return lambda fd, data, at: (os.lseek(fd, at, 0), write(fd, data))[1]
+        def replace_pwrite(write):
+            global replacement
+            @CFUNCTYPE(c_ssize_t, c_int, c_void_p, c_size_t, c_long)
+            def replacement(fd, address, length, at):
+                try: return write(fd, string_at(address, length), at)
+                except OSError: return -1
+            library = CDLL(getattr(_sqlite3, "__file__", None))
+            library.sqlite3_vfs_find.restype = POINTER(c_void_p)
+            vfs = library.sqlite3_vfs_find(None)
+            for name in b"pwrite", b"pwrite64":
+                assert CFUNCTYPE(c_int, c_void_p, c_char_p, c_void_p)(vfs[18])(vfs, name, replacement) == 0
+        """;
+
+    /// <summary>
     /// Three concurrent writers, one of which is killed and replaced every few milliseconds. Arguments: a number unique
     /// to this run, the duration in seconds, and optionally SQL for each new connection. Each line of "confirmed" is a
     /// transaction that SQLite acknowledged. The script runs past its duration until there are more than 20 lines.

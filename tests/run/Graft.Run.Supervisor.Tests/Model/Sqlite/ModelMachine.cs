@@ -92,7 +92,7 @@ internal sealed class ModelMachine : IHeldCalls
         Files.Find(call)?.Complete(result);
     }
 
-    public bool TryOpenWatched(in HeldCall call, ReadOnlySpan<byte> path, out FileIdentity file) =>
+    public bool TryOpen(in HeldCall call, ReadOnlySpan<byte> path, out FileIdentity file) =>
         throw new NotSupportedException("The model's files perform the opens.");
 
     internal ulong NextCallId() => ++_callId;
