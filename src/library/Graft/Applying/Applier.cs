@@ -175,14 +175,46 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     /// <summary>Wakes the loop to serve any submitted requests.</summary>
     internal void Wake() => _queue.Wake();
 
+    /// <summary>Like <see cref="Submit(PendingRead)"/>, but starts the read on this thread if possible.</summary>
+    /// <param name="read">The read.</param>
+    /// <param name="reported">The last entry that has been reported as applied.</param>
+    internal void Start(PendingRead read, LogIndex reported)
+    {
+        if (!_queries.TryStartAtOnce(read, reported))
+        {
+            Submit(read);
+        }
+    }
+
+    /// <summary>Like <see cref="Start(PendingRead, LogIndex)"/>, for a turn, which must not run the read.</summary>
+    internal void StartAfterTurn(PendingRead read, LogIndex reported)
+    {
+        // Only a thread that is handling a connection's event may run the state machine after the turn.
+        if (
+            !InlineWork.IsServing
+            || FindReadable(reported) is null
+            || !InlineWork.TryAdd(new DeferredRead(this, read, reported))
+        )
+        {
+            Submit(read);
+        }
+    }
+
+    /// <summary>Commits the applied entries ahead of a read that could then bypass the loop.</summary>
+    internal void PrepareRead(LogIndex reported)
+    {
+        if (_queue.Readable is var readable && readable != LogIndex.Zero && readable < reported)
+        {
+            _queue.Add(CommitRequest.Instance);
+        }
+    }
+
+    /// <inheritdoc cref="MachineQueries.FindReadable"/>
+    internal LogIndex? FindReadable(LogIndex index) => _queries.FindReadable(index);
+
     /// <summary>Queries a state that includes every entry that has been reported as applied.</summary>
     internal void Submit(PendingRead read)
     {
-        if (read is { IsServed: true, Level: ReadConsistencyKind.Local } && _queries.TryStartInTransaction(read))
-        {
-            return;
-        }
-
         _queue.Add(read);
         if (_queue.MayOvertake)
         {
@@ -269,7 +301,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
     private async Task DisposeMachineAsync()
     {
         await _queue.WaitForDisposalAsync();
-        foreach (Task read in _queries.Concurrent)
+        foreach (Task read in _queries.ListConcurrent())
         {
             await read;
         }
@@ -339,6 +371,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                     {
                         await EndRepairAsync(repaired);
                     }
+
+                    PublishReadable();
                 }
             }
             catch (InvariantViolationException bug)
@@ -354,6 +388,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 #pragma warning restore CA1031
             {
                 Serving.Clear();
+                _queue.PublishReadable(LogIndex.Zero);
                 (request as ExecutorRequest)?.Refuse(RejectReason.ApplyHalted, failure.Message);
                 if (_queue.IsStopping)
                 {
@@ -379,6 +414,15 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                     return;
                 }
             }
+        }
+    }
+
+    // Only Graft's SQLite state machine is known to start queries on any thread while it applies entries.
+    private void PublishReadable()
+    {
+        if (_machine is ILockingStateMachine)
+        {
+            _queue.PublishReadable(_progress.ReadRefusal is null ? _committed.Index : LogIndex.Zero);
         }
     }
 
@@ -424,6 +468,7 @@ internal sealed partial class Applier : IThreadPoolWorkItem
                 }
 
                 // Send the responses before executing the next command.
+                PublishReadable();
                 using (InlineWork.Gather())
                 {
                     _host.Applied(work);
@@ -431,6 +476,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
 
                 break;
             case PendingRead read when _disk is { QueriesRunBeside: true } && read.Visit is null:
+                // The read's caller may continue on this thread, and need the same state again.
+                PublishReadable();
                 _queries.StartConcurrent(read);
                 break;
             case PendingRead read:
@@ -550,5 +597,10 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         LogIndex? gapEnd = request.GapBehind is { } end ? IndexGap.EndAfter(LogIndex.Max(end, Applied.Index)) : null;
         byte[] head = gapEnd is { } last ? State.EncodeWithGap(Applied.Index.Next, last) : State.Encode();
         _host.Captured(new CapturedState(Position, head, image, gapEnd));
+    }
+
+    private sealed class DeferredRead(Applier applier, PendingRead read, LogIndex reported) : IThreadPoolWorkItem
+    {
+        public void Execute() => applier.Start(read, reported);
     }
 }

@@ -20,6 +20,10 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
     // Reads that the state machine is currently serving.
     private readonly List<PendingRead> _running = [];
     private int _readsQueued;
+
+    // The number of queued requests that reads must not overtake.
+    private int _barriers;
+    private ulong _readable;
     private Instant _commitAt = Instant.Never;
     private bool _isStopping;
     private bool _isClosed;
@@ -56,6 +60,9 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
         set => _mayOvertake = value;
     }
 
+    /// <summary>The index of the state that reads may use without being queued, or zero if all must be.</summary>
+    internal LogIndex Readable => new(Volatile.Read(ref _readable));
+
     /// <summary>Whether the next request is a remote client's read.</summary>
     internal bool IsServedReadNext
     {
@@ -77,6 +84,12 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
             if (!_isClosed)
             {
                 _readsQueued += request is PendingRead ? 1 : 0;
+                if (IsBarrier(request))
+                {
+                    _barriers++;
+                    Volatile.Write(ref _readable, 0);
+                }
+
                 _requests.Enqueue(request);
                 _signal.Set();
                 return;
@@ -85,6 +98,18 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
 
         Refuse(request, RejectReason.Stopping, $"{group} has stopped.");
     }
+
+    /// <summary>Sets <see cref="Readable"/>, unless a barrier is queued. Not for use during a barrier.</summary>
+    internal void PublishReadable(LogIndex index)
+    {
+        lock (_gate)
+        {
+            Volatile.Write(ref _readable, _barriers > 0 || _isClosed ? 0 : index.Value);
+        }
+    }
+
+    // Any request other than entries, commits and reads may replace the state or declare it wrong.
+    private static bool IsBarrier(object request) => request is not (PendingRead or ApplyWork or CommitRequest);
 
     /// <summary>Enqueues a read, or fails it if too many are already queued.</summary>
     internal void Add(PendingRead read)
@@ -243,6 +268,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
                 return null;
             }
 
+            _barriers -= IsBarrier(request) ? 1 : 0;
             if (request is PendingRead read)
             {
                 BeginRead_NeedsLock(read);
@@ -253,10 +279,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
         }
     }
 
-    /// <summary>
-    /// Dequeues the reads that may run during the current request. They overtake only entries and commits, because any
-    /// other request may replace the state or declare it wrong.
-    /// </summary>
+    /// <summary>Dequeues the reads that may run during the current request, up to the first barrier.</summary>
     internal List<PendingRead> TakeOvertaking()
     {
         List<PendingRead> reads = [];
@@ -266,7 +289,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
             for (int left = _requests.Count; left > 0; left--)
             {
                 object request = _requests.Dequeue();
-                mayOvertake &= request is PendingRead or ApplyWork or CommitRequest;
+                mayOvertake &= !IsBarrier(request);
                 if (mayOvertake && request is PendingRead { Visit: null } read)
                 {
                     BeginRead_NeedsLock(read);
@@ -315,6 +338,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
             while (rebuild is null && _requests.TryDequeue(out object? request))
             {
                 _readsQueued -= request is PendingRead ? 1 : 0;
+                _barriers -= IsBarrier(request) ? 1 : 0;
                 rebuild = request as RebuildRequest;
                 waiting.Add(request);
             }
@@ -359,6 +383,7 @@ internal sealed class ApplierQueue(GroupId group, DeadlineQueue? deadlines, IDis
         lock (_gate)
         {
             _isClosed = true;
+            Volatile.Write(ref _readable, 0);
         }
 
         while (RefuseAll(RejectReason.Stopping, reason) is not null)

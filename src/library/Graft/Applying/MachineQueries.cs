@@ -17,29 +17,70 @@ internal sealed class MachineQueries(
     private readonly List<Task> _concurrent = [];
 
     /// <summary>The queries from <see cref="StartConcurrent"/> that may still use the state machine.</summary>
-    internal IReadOnlyList<Task> Concurrent => _concurrent;
-
-    /// <summary>Starts a query that runs while applying continues. Only the apply loop may call this.</summary>
-    internal void StartConcurrent(PendingRead read)
+    internal Task[] ListConcurrent()
     {
-        _concurrent.RemoveAll(static task => task.IsCompleted);
-        _concurrent.Add(AnswerConcurrentlyAsync(read));
+        lock (_concurrent)
+        {
+            return [.. _concurrent];
+        }
+    }
+
+    /// <summary>Starts a query that runs while applying continues. Thread-safe.</summary>
+    /// <inheritdoc cref="AnswerAsync" path="/param"/>
+    internal void StartConcurrent(PendingRead read, LogIndex? readable = null)
+    {
+        Task running = AnswerConcurrentlyAsync(read, readable);
+        lock (_concurrent)
+        {
+            _concurrent.RemoveAll(static task => task.IsCompleted);
+            _concurrent.Add(running);
+        }
     }
 
     /// <inheritdoc cref="ILockingStateMachine.UseOf"/>
     internal QueryUse UseOf(PendingRead read) =>
         read.Query is { } query && machine is ILockingStateMachine locking ? locking.UseOf(query) : QueryUse.Ordinary;
 
-    /// <summary>Starts a call of an open transaction, which need not wait for queued entries. Thread-safe.</summary>
+    /// <summary>
+    /// Returns the index of the committed state, if it includes an entry and the current thread may read it without
+    /// waiting for the apply loop. Thread-safe.
+    /// </summary>
+    internal LogIndex? FindReadable(LogIndex index) =>
+        queue.Readable is var readable
+        && readable != LogIndex.Zero
+        && readable >= index
+        && !host.MayBeWitness
+        && !NodeThreads.IsHere
+            ? readable
+            : null;
+
+    /// <summary>
+    /// Starts a read on this thread if it needs no commit, or is a call of an open transaction. Thread-safe.
+    /// </summary>
+    /// <param name="read">The read.</param>
+    /// <param name="reported">The last entry that has been reported as applied.</param>
     /// <returns>False if the read must be queued.</returns>
-    internal bool TryStartInTransaction(PendingRead read)
+    internal bool TryStartAtOnce(PendingRead read, LogIndex reported)
     {
-        if (UseOf(read) != QueryUse.InTransaction || !queue.TryBeginAtOnce(read))
+        if (read is { IsServed: true, Level: ReadConsistencyKind.Local } && UseOf(read) == QueryUse.InTransaction)
+        {
+            // Shutdown ends the transactions, instead of waiting for their calls.
+            bool hasBegun = queue.TryBeginAtOnce(read);
+            _ = hasBegun ? AnswerConcurrentlyAsync(read) : null;
+            return hasBegun;
+        }
+
+        // An application's callback must start between two batches of commands.
+        if (
+            read is { Visit: not null } or { IsServed: false, Ask: not null }
+            || FindReadable(reported) is not { } readable
+            || !queue.TryBeginAtOnce(read)
+        )
         {
             return false;
         }
 
-        _ = AnswerConcurrentlyAsync(read);
+        StartConcurrent(read, readable);
         return true;
     }
 
@@ -52,12 +93,12 @@ internal sealed class MachineQueries(
         }
     }
 
-    private async Task AnswerConcurrentlyAsync(PendingRead read)
+    private async Task AnswerConcurrentlyAsync(PendingRead read, LogIndex? readable = null)
     {
         CallerContext.Leave();
         try
         {
-            await AnswerAsync(read);
+            await AnswerAsync(read, readable);
         }
         catch (InvariantViolationException violation)
         {
@@ -100,10 +141,12 @@ internal sealed class MachineQueries(
     }
 
     /// <summary>Runs a read. Any failure fails the read, and only an invariant violation is also thrown.</summary>
-    internal async ValueTask AnswerAsync(PendingRead read)
+    /// <param name="read">The read.</param>
+    /// <param name="readable">The committed index, if the read has bypassed the apply loop.</param>
+    internal async ValueTask AnswerAsync(PendingRead read, LogIndex? readable = null)
     {
         // Read the index first: more entries may be applied while the query runs.
-        LogIndex applied = progress.Applied.Index;
+        LogIndex applied = readable ?? progress.Applied.Index;
         try
         {
             if (read.IsEnded)

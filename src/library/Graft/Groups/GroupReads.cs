@@ -97,6 +97,22 @@ internal sealed class GroupReads
         }
 
         Instant now = _services.Clock.Now;
+        bool isFresh =
+            consistency.Kind == ReadConsistencyKind.Local
+            || (consistency.Kind == ReadConsistencyKind.Lease && !isConfirmationOnly && IsFreshUnderLease(now))
+            || Planted.StrongReadsServedLocally;
+        if (
+            isFresh
+            && query is null
+            && visit is null
+            && ask is null
+            && _applier.FindReadable(_view.Applied) is { } readable
+        )
+        {
+            _meters.RecordImmediateRead(consistency.Kind);
+            return new(new QueryResult(readable, consistency.Kind, default));
+        }
+
         Instant deadline = now + (timeout > TimeSpan.Zero ? timeout : _settings.DefaultTimeout);
         var read = new PendingRead(consistency, query, deadline, cancellation)
         {
@@ -110,13 +126,9 @@ internal sealed class GroupReads
         _meters.Begin(read);
         ValueTask<QueryResult> task = read.Task;
         read.ListenToCancellation();
-        if (
-            consistency.Kind == ReadConsistencyKind.Local
-            || IsFreshUnderLease(read, now)
-            || Planted.StrongReadsServedLocally
-        )
+        if (isFresh)
         {
-            _applier.Submit(read);
+            _applier.Start(read, _view.Applied);
         }
         else if (TryEnqueue(read) is { } closeReason)
         {
@@ -137,9 +149,8 @@ internal sealed class GroupReads
     }
 
     // A read that must wait or fail is left to the next turn.
-    private bool IsFreshUnderLease(PendingRead read, Instant now) =>
-        read is { Consistency.Kind: ReadConsistencyKind.Lease, IsConfirmationOnly: false }
-        && _view.Lease.FindReadIndex(now, _services.Peers.ShortestTimeout) is { } index
+    private bool IsFreshUnderLease(Instant now) =>
+        _view.Lease.FindReadIndex(now, _services.Peers.ShortestTimeout) is { } index
         && index <= _view.Applied
         && _view.Now is { Halted: null, Removed: null };
 
@@ -194,6 +205,12 @@ internal sealed class GroupReads
         {
             read.TryFail(new ReadFailedException(RejectReason.TimedOut, "The read timed out before it could start."));
             return;
+        }
+
+        // A lone read's commit overlaps its round trip. Concurrent reads share the commit that follows theirs.
+        if (_confirming.Count == 0 && !read.IsConfirmationOnly)
+        {
+            _applier.PrepareRead(_apply.Applied);
         }
 
         var id = new ReadId(++_number);
@@ -336,7 +353,7 @@ internal sealed class GroupReads
         }
         else
         {
-            _applier.Submit(read);
+            _applier.StartAfterTurn(read, LogIndex.Max(_apply.Applied, _view.Applied));
         }
     }
 

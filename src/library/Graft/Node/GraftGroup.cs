@@ -350,6 +350,26 @@ public sealed partial class GraftGroup
         CancellationToken cancellation = default
     ) => _actor.ReadAsync(consistency, query: null, timeout, cancellation);
 
+    /// <summary>Like <see cref="AskAsync"/>, or without a callback like <see cref="WaitAsync"/>.</summary>
+    /// <remarks>See <see cref="PendingRead.IsServed"/>, which also applies to the callback.</remarks>
+    internal ValueTask<QueryResult> ReadAsync(
+        Func<CancellationToken, ValueTask>? ask,
+        TimeSpan answerTime,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        bool isServed,
+        CancellationToken cancellationToken
+    ) =>
+        _actor.ReadAsync(
+            consistency,
+            query: null,
+            timeout,
+            cancellationToken,
+            answerTime: answerTime,
+            ask: ask,
+            isServed: isServed
+        );
+
     /// <summary>
     /// Reads committed entries from this node's log, for diagnostics. Application logic should receive commands through
     /// the state machine instead.

@@ -113,10 +113,16 @@ internal sealed class GroupMeters
     }
 
     internal void End(PendingRead read, Exception? failure) =>
+        RecordRead(Seconds(read.BegunAt, _time.GetTimestamp()), read.Level, failure);
+
+    /// <summary>Records a read that had nothing to wait for.</summary>
+    internal void RecordImmediateRead(ReadConsistencyKind level) => RecordRead(seconds: 0, level, failure: null);
+
+    private void RecordRead(double seconds, ReadConsistencyKind level, Exception? failure) =>
         _node.ReadDuration.RecordSafely(
-            Seconds(read.BegunAt, _time.GetTimestamp()),
+            seconds,
             Tag,
-            new("graft.read.level", Describe(read.Level)),
+            new("graft.read.level", Describe(level)),
             new(Outcome, Describe(failure, "answered"))
         );
 
