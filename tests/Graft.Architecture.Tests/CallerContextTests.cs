@@ -34,6 +34,7 @@ public sealed class CallerContextTests
         "Graft.EntityFrameworkCore.MigrationLock.Wait",
         "Graft.GroupInbox.InvokeAsync",
         "Graft.GroupInbox.Post",
+        "Graft.GroupInbox.PostRoutine",
         "Graft.Network.Roster.ctor",
         "Graft.NodeScheduler.Start",
         "Microsoft.AspNetCore.Builder.UseExtensions.Use",

@@ -291,6 +291,27 @@ internal sealed class EffectsPipeline
         return returned;
     }
 
+    /// <summary>Grants a free lock between two turns, if every write has been applied.</summary>
+    /// <remarks>Nothing else can make progress then, and a holder without waiters needs no deadline.</remarks>
+    internal bool TryGrantFreeLock(LockRequest request, Instant now)
+    {
+        if (
+            _phase != Phase.Running
+            || !MayLead
+            || _term != _core.Term
+            || _queue.Count + _appended.Voided.Count > 0
+            || _apply.Applied < _core.Log.Last.Index
+            || !Lock.TryGrantIfFree(request, _executor.Runner, now)
+        )
+        {
+            return false;
+        }
+
+        _window.SetLockInUse(true);
+        _dispatcher.ReportWaiters(isLockInUse: true);
+        return true;
+    }
+
     /// <inheritdoc cref="QueueDeadlines.Expire"/>
     internal Instant Expire(Instant now)
     {

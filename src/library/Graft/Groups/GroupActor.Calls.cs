@@ -159,6 +159,15 @@ internal sealed partial class GroupActor
     /// <summary>The write lock; null if the state machine can't replicate effects.</summary>
     internal WriteLock? WriteLock => _writes.Pipeline?.Lock;
 
+    /// <summary>Grants the write lock without a turn, if it is free and no write is waiting or in flight.</summary>
+    internal bool TryGrantFreeLock(LockRequest request) =>
+        TryRunBetweenTurns(
+            static state =>
+                state.Group is { IsStopped: false, _inbox.HasWrites: false } group
+                && group._writes.Pipeline!.TryGrantFreeLock(state.Request, group.Now),
+            (Group: this, Request: request)
+        );
+
     /// <inheritdoc cref="WriteIntake.Admit"/>
     internal ReadOnlyMemory<byte> Admit(ReadOnlyMemory<byte> command, in WriteOptions options, bool isFromNode)
     {

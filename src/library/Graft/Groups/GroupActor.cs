@@ -275,6 +275,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         ReportToCore(now);
         _core.Tick(now);
         Step(inputs, now);
+        RunRequests(inputs, now);
         StoreOwnEntries(now);
         if (_planner.MeasuresSpace)
         {
@@ -309,14 +310,7 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
         _leadership.FenceFailedTransfer(now);
         _log.FollowCore();
         Step(inputs, now);
-
-        // Handle requests after applied entries. The entries determine the outcomes of writes that a snapshot install
-        // (one kind of request) would otherwise fail with an unknown outcome.
-        while (inputs.RequestsBegun < inputs.Requests.Count && !IsStopped)
-        {
-            inputs.Requests[inputs.RequestsBegun++].Do(now);
-        }
-
+        RunRequests(inputs, now);
         if (IsStopped)
         {
             return;
@@ -354,6 +348,16 @@ internal sealed partial class GroupActor : Actor, IDeadline, IGroupControl
 
         HandleDiskResults(inputs, now);
         HandleApplied(inputs.Applied, now);
+    }
+
+    // Requests follow the applied entries. The entries determine the outcomes of writes that a snapshot install (one
+    // kind of request) would otherwise fail with an unknown outcome.
+    private void RunRequests(GroupInputs inputs, Instant now)
+    {
+        while (inputs.RequestsBegun < inputs.Requests.Count && !IsStopped)
+        {
+            inputs.Requests[inputs.RequestsBegun++].Do(now);
+        }
     }
 
     // The core creates an entry if this node has just become leader, a leadership transfer has failed, or a member is

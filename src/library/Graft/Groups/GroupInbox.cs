@@ -186,10 +186,29 @@ internal sealed class GroupInbox(Actor actor, PublishedView view)
     /// <summary>Posts a notification that may be dropped if the group has stopped.</summary>
     /// <param name="report">The action to run in the group's turn.</param>
     /// <param name="dropped">Run instead if the group has stopped by then.</param>
-    internal void Post(Action<Instant> report, Action? dropped = null)
+    internal void Post(Action<Instant> report, Action? dropped = null) => Post(report, dropped, isRoutine: false);
+
+    /// <summary>Posts a notification that concerns only the write path, and so needs no full turn.</summary>
+    internal void PostRoutine(Action<Instant> report, Action? dropped = null) => Post(report, dropped, isRoutine: true);
+
+    private void Post(Action<Instant> report, Action? dropped, bool isRoutine)
     {
-        Action<Exception>? refuse = dropped is null ? null : _ => dropped();
-        if (TryAdd(static inputs => inputs.Requests, (report, refuse)) is not null)
+        bool isOpen;
+        lock (_gate)
+        {
+            isOpen = _closeReason is null;
+            if (isOpen)
+            {
+                _incoming.Requests.Add((report, dropped is null ? null : _ => dropped()));
+                _incoming.RoutineRequests += isRoutine ? 1 : 0;
+            }
+        }
+
+        if (isOpen)
+        {
+            actor.Schedule();
+        }
+        else
         {
             dropped?.Invoke();
         }

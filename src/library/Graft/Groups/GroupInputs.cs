@@ -16,6 +16,9 @@ internal sealed class GroupInputs
     /// </summary>
     internal List<(Action<Instant> Do, Action<Exception>? Refuse)> Requests { get; } = [];
 
+    /// <summary>The number of <see cref="Requests"/> that don't need a full turn.</summary>
+    internal int RoutineRequests { get; set; }
+
     internal List<PendingWrite> Writes { get; } = [];
 
     internal List<PendingRead> Reads { get; } = [];
@@ -36,6 +39,6 @@ internal sealed class GroupInputs
         Reads.Clear();
         Applied.Clear();
         Loaded.Clear();
-        RequestsBegun = 0;
+        (RequestsBegun, RoutineRequests) = (0, 0);
     }
 }

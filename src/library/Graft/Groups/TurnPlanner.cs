@@ -58,7 +58,10 @@ internal sealed class TurnPlanner(WritePath path, GroupReads reads, Leadership l
 
     /// <summary>Returns whether the turn for these inputs begins as a routine turn.</summary>
     internal bool IsRoutine(GroupInputs inputs, Instant now) =>
-        now < _routineUntil && !IsMaintenanceDue(now) && inputs.Requests.Count == 0 && HasResources;
+        now < _routineUntil
+        && !IsMaintenanceDue(now)
+        && inputs.Requests.Count == inputs.RoutineRequests
+        && HasResources;
 
     /// <summary>Ends a routine turn, unless it has changed the group's state or made maintenance due.</summary>
     internal bool TryEndRoutine(Instant now)

@@ -158,7 +158,21 @@ internal sealed class WriteLock
 
     /// <summary>Queues a request of this node, which is lost unless this node is the leader. Thread-safe.</summary>
     internal void Request(LockRequest request) =>
-        _path.Inbox.Post(_ => Enqueue(request), () => request.TryEnd(WriteLockState.Lost));
+        _path.Inbox.PostRoutine(_ => Enqueue(request), () => request.TryEnd(WriteLockState.Lost));
+
+    /// <summary>Grants the lock to a request of this node, if it is free. No write may be in flight.</summary>
+    internal bool TryGrantIfFree(LockRequest request, ExecutorRunner? runner, Instant now)
+    {
+        if (IsInUse || _pauses > 0)
+        {
+            return false;
+        }
+
+        Enqueue(request);
+        Advance(isRunning: true, runner, now);
+        Invariant.Check(_holder == request);
+        return true;
+    }
 
     /// <summary>Finds a follower's request, and records that the follower is alive. Thread-safe.</summary>
     /// <param name="received">The request as it was received.</param>
@@ -194,12 +208,12 @@ internal sealed class WriteLock
     {
         if (request.TryEnd(WriteLockState.Released))
         {
-            _path.Inbox.Post(_ => _waiters.Remove(request));
+            _path.Inbox.PostRoutine(_ => _waiters.Remove(request));
         }
     }
 
     /// <summary>Stops delaying the writes that were admitted before the grant. Thread-safe.</summary>
-    internal void Hurry(LockRequest holder) => _path.Inbox.Post(_ => holder.IsUrgent = true);
+    internal void Hurry(LockRequest holder) => _path.Inbox.PostRoutine(_ => holder.IsUrgent = true);
 
     /// <summary>Adds a write to the leader's queue, or holds the write until the holder has finished.</summary>
     internal void Admit(QueuedWrite queued, Instant now)

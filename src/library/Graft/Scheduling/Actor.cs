@@ -55,11 +55,33 @@ internal abstract class Actor : IThreadPoolWorkItem
             return;
         }
 
-        Interlocked.Exchange(ref _isTaken, 0);
-        if (Volatile.Read(ref _isRequested) != 0)
+        Leave();
+    }
+
+    /// <summary>
+    /// Runs a short step that uses the actor's state on the calling thread, unless a turn is running or scheduled.
+    /// </summary>
+    /// <returns>Whether the step ran and returned true.</returns>
+    private protected bool TryRunBetweenTurns<TState>(Func<TState, bool> step, TState state)
+    {
+        if (Interlocked.CompareExchange(ref _isTaken, 1, 0) != 0)
         {
-            TakeIfIdle();
+            return false;
         }
+
+        bool isDone;
+        try
+        {
+            isDone = step(state);
+        }
+        catch (Exception bug) when (_failure.Report(this, bug))
+        {
+            OnFailed(bug);
+            return false;
+        }
+
+        Leave();
+        return isDone;
     }
 
     private protected abstract void RunTurn();
@@ -69,6 +91,15 @@ internal abstract class Actor : IThreadPoolWorkItem
 
     /// <summary>Queues a turn, which by default must not block.</summary>
     private protected virtual void Post(NodeScheduler scheduler) => scheduler.PostShort(this);
+
+    private void Leave()
+    {
+        Interlocked.Exchange(ref _isTaken, 0);
+        if (Volatile.Read(ref _isRequested) != 0)
+        {
+            TakeIfIdle();
+        }
+    }
 
     private void TakeIfIdle()
     {

@@ -107,6 +107,11 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
 
     private async Task WaitHereAsync(LockRequest request, CancellationToken cancellationToken)
     {
+        if (group.TryGrantFreeLock(request))
+        {
+            return;
+        }
+
         own.Request(request);
         await using (cancellationToken.UnsafeRegister(_ => own.Release(request), null))
         {
@@ -160,14 +165,7 @@ internal sealed class WriteLockClient(GroupActor group, WriteLock own, GroupServ
             LogIndex before = group.Applied;
             try
             {
-                await group.ReadAsync(
-                    level,
-                    query: null,
-                    timeout,
-                    cancellationToken,
-                    ask: static _ => default,
-                    isServed: request.IsServed
-                );
+                await group.ReadAsync(level, query: null, timeout, cancellationToken, isServed: request.IsServed);
                 return request.State == WriteLockState.Held;
             }
             catch (GraftException)
