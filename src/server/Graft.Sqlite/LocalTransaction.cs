@@ -23,43 +23,17 @@ internal sealed class LocalTransaction(SqliteDatabase database, OpenTransaction 
         CancellationToken cancellation
     ) => SqlAnswerCodec.Decode(await open.CallAsync(request, answerBytesMax, cancellation));
 
-    public async ValueTask<IAsyncEnumerable<SqlAnswer>> StreamAsync(
-        SqlRequest request,
-        CancellationToken cancellation
-    ) => (await open.StreamAsync(request, cancellation)).ReadAsync(CancellationToken.None);
+    public async ValueTask<IAsyncEnumerable<SqlAnswer>> StreamAsync(SqlRequest request, CancellationToken cancellation)
+    {
+        EncodedRead read = await open.RunAsync(request, cancellation);
+        return read.Stream?.ReadAsync(CancellationToken.None) ?? new WholeAnswer(SqlAnswerCodec.Decode(read.Result));
+    }
 
     public async ValueTask<LogIndex?> CommitAsync(WriteOptions options, CancellationToken cancellation)
     {
-        if (await open.PrepareAsync(cancellation) is not { } command)
-        {
-            return null;
-        }
-
-        if (SqlAnswerCodec.IsDone(command))
-        {
-            CommitAnswer = SqlAnswerCodec.Decode(command);
-            return null;
-        }
-
-        SqlFailure? failure = null;
-        bool isCommitted = false;
-        try
-        {
-            (SqlAnswer result, LogIndex index) = await database.CommitAsync(
-                command,
-                open.Options,
-                options,
-                cancellation
-            );
-            failure = result.FirstFailure;
-            isCommitted = failure is null;
-            CommitAnswer = isCommitted ? result : null;
-            return isCommitted ? index : throw TransactionRefusedException.Of(open.LockOutcome.Explain(failure!));
-        }
-        finally
-        {
-            open.Settle(failure, isCommitted);
-        }
+        EncodedWrite written = await database.CommitAsync(open, options, cancellation);
+        CommitAnswer = written.Result.IsEmpty ? null : SqlAnswerCodec.Decode(written.Result);
+        return written.Index == LogIndex.Zero ? null : written.Index;
     }
 
     public ValueTask RollbackAsync() => open.EndAsync();

@@ -43,6 +43,23 @@ public sealed partial class SqliteDatabase
     ) => _numbered.SendNumberedAsync(options => ReplicateAsync(request, options, cancellation), number, cancellation);
 
     /// <summary>
+    /// Like <see cref="WriteAsync"/>, but retries like <see cref="ExecuteOnceAsync"/>. Without a session in the
+    /// options, this node assigns a number.
+    /// </summary>
+    internal ValueTask<EncodedWrite> WriteOnceAsync(
+        byte[] command,
+        string? user,
+        CommandSender? sender,
+        WriteOptions options,
+        CancellationToken cancellation
+    ) =>
+        _numbered.SendNumberedAsync(
+            each => WriteAsync(command, user, sender, each, cancellation),
+            options,
+            cancellation
+        );
+
+    /// <summary>
     /// Begins an interactive transaction on this node. The transaction stays open until it is committed or rolled back.
     /// </summary>
     /// <remarks>The transaction sees everything that was committed on any node before this call.</remarks>
@@ -66,14 +83,32 @@ public sealed partial class SqliteDatabase
     )
     {
         CallerContext.Leave();
-        options = SqlTransactionOptions.Validate(options);
+        OpenTransaction open = await OpenAsync(SqlTransactionOptions.Validate(options), timeout, cancellation);
+        return new SqlTransaction(new LocalTransaction(this, open));
+    }
+
+    /// <inheritdoc cref="BeginAsync"/>
+    internal async ValueTask<OpenTransaction> OpenAsync(
+        SqlTransactionOptions options,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        CallerContext.Leave();
         options = timeout > TimeSpan.Zero ? options with { LockTimeout = timeout } : options;
         await AgreeBeforeAsync(timeout, cancellation);
         await RequireConnectionsAsync("begin a transaction", timeout, cancellation);
         OpenTransaction? open = null;
         RejectedException? rejection = null;
         ReadConsistency level = options.Consistency with { PrecedesLock = Machine.Transactions.Locks(options) };
-        QueryResult fresh = await Group.AskAsync(AskAsync, BeginTimeout, level, timeout, cancellation);
+        QueryResult fresh = await Group.ReadAsync(
+            AskAsync,
+            BeginTimeout,
+            level,
+            timeout,
+            options.IsServed,
+            cancellation
+        );
         if (rejection is not null)
         {
             throw rejection;
@@ -90,7 +125,7 @@ public sealed partial class SqliteDatabase
         }
 
         open.BeganAt = fresh.Applied;
-        return new SqlTransaction(new LocalTransaction(this, open));
+        return open;
 
         async ValueTask AskAsync(CancellationToken token)
         {
@@ -170,49 +205,68 @@ public sealed partial class SqliteDatabase
         }
     }
 
-    /// <summary>Submits the write that replays a transaction's calls and commits them.</summary>
-    /// <param name="command">The commit command, from <see cref="TransactionRun.Command"/>.</param>
-    /// <param name="transaction">The options that the transaction was begun with.</param>
+    /// <summary>Commits a transaction that is open on this node.</summary>
+    /// <param name="open">The transaction.</param>
     /// <param name="options">
     /// The deadline and session. Without a session, the command is retried until the outcome is known or the timeout
     /// expires.
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
-    internal async ValueTask<SqlWritten> CommitAsync(
-        byte[] command,
-        SqlTransactionOptions transaction,
+    /// <inheritdoc cref="SqlTransaction.CommitAsync" path="/exception"/>
+    internal async ValueTask<EncodedWrite> CommitAsync(
+        OpenTransaction open,
         WriteOptions options,
         CancellationToken cancellation
     )
     {
-        WriteResult result =
-            options.Session != 0
-                ? await WriteAsync(
-                    command,
-                    transaction.Sender,
-                    options with
-                    {
-                        RequestDigest = RequestDigest.Commit,
-                    },
-                    cancellation
-                )
-                : await _numbered.SendNumberedAsync(
-                    numbered => WriteAsync(command, transaction.Sender, numbered, cancellation),
-                    transaction.NumberCommit?.Invoke() ?? options,
-                    cancellation
-                );
-        return ResultOf(result, transaction.User);
+        CallerContext.Leave();
+        byte[]? command = await open.PrepareAsync(cancellation);
+        if (command is null || SqlAnswerCodec.IsDone(command))
+        {
+            return new EncodedWrite(command, default);
+        }
+
+        CommandSender? sender = open.Options.Sender;
+        SqlFailure? failure = null;
+        bool isCommitted = false;
+        try
+        {
+            WriteResult written =
+                options.Session != 0
+                    ? await SubmitAsync(
+                        command,
+                        sender,
+                        options with
+                        {
+                            RequestDigest = RequestDigest.Commit,
+                        },
+                        cancellation
+                    )
+                    : await _numbered.SendNumberedAsync(
+                        numbered => SubmitAsync(command, sender, numbered, cancellation),
+                        open.Options.NumberCommit?.Invoke() ?? options,
+                        cancellation
+                    );
+            ReadOnlyMemory<byte> result = ResultFor(open.Options.User, written);
+            failure = SqlAnswerCodec.FindFailure(result);
+            isCommitted = failure is null;
+            return failure is null
+                ? new EncodedWrite(result, written.Index)
+                : throw TransactionRefusedException.Of(open.LockOutcome.Explain(failure));
+        }
+        finally
+        {
+            open.Settle(failure, isCommitted);
+        }
     }
 
     // Reusing a session sequence number returns the first result, even if that result belongs to another user.
-    private static SqlWritten ResultOf(WriteResult result, string? user)
-    {
-        ReadOnlyMemory<byte>? answer = user is null ? result.Answer : SqlWire.AnswerFor(user, result.Answer);
-        return answer is { } own
-            ? new SqlWritten(SqlWire.DecodeAnswer(own), result.Index)
-            : throw new RejectedException(
-                RejectReason.Unauthorized,
-                "Another user already used this session sequence number, so its result is not available to you."
-            );
-    }
+    private static ReadOnlyMemory<byte> ResultFor(string? user, WriteResult result) =>
+        user is null
+            ? result.Answer
+            : SqlWire.AnswerFor(user, result.Answer)
+                ?? throw new RejectedException(
+                    RejectReason.Unauthorized,
+                    "Another user already used this session sequence number, so its result is not available to you."
+                );
 }

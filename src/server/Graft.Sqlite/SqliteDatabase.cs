@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Graft.Consensus;
+using Graft.Network;
 
 namespace Graft.Sqlite;
 
@@ -101,20 +102,39 @@ public sealed partial class SqliteDatabase
     )
     {
         CallerContext.Leave();
+        return (
+            await WriteAsync(SqlWire.Encode(request), request.User, request.Sender, options, cancellation)
+        ).Decode();
+    }
+
+    /// <summary>Like <see cref="ExecuteAsync"/>, for an encoded request.</summary>
+    /// <param name="command">The command, which must never be modified again.</param>
+    /// <param name="user">The account that the command names, if any.</param>
+    /// <param name="sender">The client to authorize at the command's log position, if any.</param>
+    /// <param name="options">The deadline and session.</param>
+    /// <param name="cancellation">Cancels the wait. The request may still take effect.</param>
+    /// <inheritdoc cref="ExecuteAsync" path="/exception"/>
+    internal async ValueTask<EncodedWrite> WriteAsync(
+        byte[] command,
+        string? user,
+        CommandSender? sender,
+        WriteOptions options,
+        CancellationToken cancellation
+    )
+    {
+        CallerContext.Leave();
         await AgreeBeforeAsync(options.Timeout, cancellation);
 
         // The retry of a request that an older node has accepted only fetches the first result, so no check applies.
         if (
             Machine.Conversion.BlocksConnections
-            && (request.Connection is not null || (request.ExpectsRowCounts && !Machine.ExpectsRowCounts))
+            && FindBlockedAction(command) is { } action
             && !await Group.Sessions.IsSettledAsync(options, cancellation)
         )
         {
-            string action = request.Connection is null ? "check row counts" : SqliteStateMachine.WriteOnConnection;
             await RequireConnectionsAsync(action, options.Timeout, cancellation);
         }
 
-        byte[] command = SqlWire.Encode(request);
         byte[]? atomic = Machine.MakeTransactionAtomic(command, out bool isUnsafe);
         command = atomic ?? command;
         command = Machine.RemoveItemsWithSurplus(command) ?? command;
@@ -123,8 +143,21 @@ public sealed partial class SqliteDatabase
             throw new RejectedException(RejectReason.Malformed, TransactionPrecheck.NotAlone);
         }
 
-        SqlWritten written = ResultOf(await WriteAsync(command, request.Sender, options, cancellation), request.User);
-        return atomic is null ? written : written with { Answer = TransactionPrecheck.MarkRollback(written.Answer) };
+        WriteResult result = await SubmitAsync(command, sender, options, cancellation);
+        return new EncodedWrite(ResultFor(user, result), result.Index, WasMadeAtomic: atomic is not null);
+    }
+
+    private string? FindBlockedAction(byte[] command)
+    {
+        if (SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body) != SqlCommandKind.Statements)
+        {
+            return null;
+        }
+
+        bool expectsRowCounts = SqlCommandCodec.ReadHead(body, out SqlItemReader items).ExpectsRowCounts;
+        return ConnectionParameter.Read(items) is not null ? SqliteStateMachine.WriteOnConnection
+            : expectsRowCounts && !Machine.ExpectsRowCounts ? "check row counts"
+            : null;
     }
 
     /// <summary>
@@ -419,6 +452,7 @@ public sealed partial class SqliteDatabase
     /// <exception cref="ReadFailedException">
     /// The requested consistency was not reached in time, or this node has no database.
     /// </exception>
+    /// <exception cref="QueryFailedException">The database could not be read.</exception>
     /// <exception cref="RejectedException">
     /// The node has stopped, or the limit on waiting reads has been reached.
     /// </exception>
@@ -432,12 +466,52 @@ public sealed partial class SqliteDatabase
     {
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(query);
-        QueryResult fresh = await Group.WaitAsync(consistency, timeout, cancellation);
+        QueryResult fresh = await Group.ReadAsync(
+            ask: null,
+            default,
+            consistency,
+            timeout,
+            InlineWork.IsOwnEvent,
+            cancellation
+        );
         Machine.Named.ThrowIfRetired();
         return await Machine.Queries.OpenStreamAsync(query, new QueryContext(fresh.Applied), cancellation);
     }
 
-    private async ValueTask<WriteResult> WriteAsync(
+    /// <summary>
+    /// Like <see cref="StreamAsync"/>, for an encoded query. The caller may resume on a poller thread, and so must not
+    /// block.
+    /// </summary>
+    /// <exception cref="SqlFormatException">The query is malformed.</exception>
+    /// <inheritdoc cref="QueryAsync" path="/exception"/>
+    internal async ValueTask<EncodedRead> ReadAsync(
+        ReaderQuery query,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        CallerContext.Leave();
+        QueryResult fresh = await Group.ReadAsync(
+            ask: null,
+            default,
+            consistency,
+            timeout,
+            isServed: true,
+            cancellation
+        );
+        Machine.Named.ThrowIfRetired();
+        try
+        {
+            return await Machine.Queries.ReadAsync(query, new QueryContext(fresh.Applied), cancellation);
+        }
+        catch (Exception failure) when (failure is SqliteException or InvalidOperationException)
+        {
+            throw new QueryFailedException(failure);
+        }
+    }
+
+    private async ValueTask<WriteResult> SubmitAsync(
         byte[] command,
         CommandSender? sender,
         WriteOptions options,

@@ -118,6 +118,16 @@ public sealed record SqlTransactionOptions
     /// </summary>
     internal bool IsCommittedElsewhere { get; init; }
 
+    /// <summary>
+    /// Whether only Graft's own short code awaits the transaction, so that it may resume on the thread that has
+    /// received a quorum's response or granted the write lock.
+    /// </summary>
+    internal bool IsServed
+    {
+        get => field || IsCommittedElsewhere;
+        init;
+    }
+
     /// <summary>Returns a caller's options, or the defaults for null.</summary>
     /// <exception cref="ArgumentException">The options contradict each other.</exception>
     internal static SqlTransactionOptions Validate(SqlTransactionOptions? options) =>

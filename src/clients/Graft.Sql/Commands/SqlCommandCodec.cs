@@ -23,10 +23,10 @@ internal static class SqlCommandCodec
         SqlFormat.CheckAtLeast(request.StepBudget, SqlFormat.StepsPerUnit);
         SqlFormat.CheckAtLeast(request.AnswerBytesMax, SqlFormat.AnswerBytesMin);
         bool isVacuum = request is { IsDryRun: false, Statements: [{ Parameters.Count: 0, IsVacuum: true }] };
-        long units = 1 + ((WriteAllowance.Encode(request.StepBudget, request.TimeLimit) - 1) / SqlFormat.StepsPerUnit);
+        long units = UnitsOf(request.StepBudget, request.TimeLimit);
         int size =
             (request.User is null ? 0 : 2 + SqlByteWriter.SizeOfText(request.User))
-            + (isVacuum ? 2 : 3 + SqlByteWriter.SizeOf(units) + SqlByteWriter.SizeOf(request.AnswerBytesMax));
+            + (isVacuum ? 2 : 2 + SizeOfHead(units, request.AnswerBytesMax));
         size = isVacuum
             ? size
             : checked(size + SqlItems.SizeOf(request.Statements, request.ExpectsRowCounts, request.Connection));
@@ -46,11 +46,67 @@ internal static class SqlCommandCodec
         }
 
         writer.Write((byte)SqlCommandKind.Statements);
-        writer.Write(FlagsOf(request));
-        writer.WriteNumber(units);
-        writer.WriteNumber(request.AnswerBytesMax);
+        WriteHead(writer, FlagsOf(request), units, request.AnswerBytesMax);
         SqlItems.Write(writer, request.Statements, request.ExpectsRowCounts, request.Connection);
         return writer.TakeArray();
+    }
+
+    /// <summary>Creates a statements command from the output of <see cref="SqlItems.Write"/>.</summary>
+    internal static byte[] Encode(
+        string? user,
+        byte flags,
+        long stepBudget,
+        TimeSpan timeLimit,
+        int answerBytesMax,
+        ReadOnlySpan<byte> items
+    )
+    {
+        SqlFormat.CheckAtLeast(stepBudget, SqlFormat.StepsPerUnit);
+        long units = UnitsOf(stepBudget, timeLimit);
+        int prefix = (user is null ? 0 : 2 + SqlByteWriter.SizeOfText(user)) + 2;
+        using var writer = new SqlByteWriter(checked(prefix + SizeOfHead(units, answerBytesMax) + items.Length));
+        if (user is not null)
+        {
+            WriteAs(writer, user);
+        }
+
+        writer.Write(SqlFormat.Version);
+        writer.Write((byte)SqlCommandKind.Statements);
+        WriteHead(writer, flags, units, answerBytesMax);
+        items.CopyTo(writer.Take(items.Length));
+        return writer.TakeArray();
+    }
+
+    /// <summary>Creates a transaction's call from the output of <see cref="SqlItems.Write"/>.</summary>
+    internal static byte[] EncodeCall(byte flags, int answerBytesMax, ReadOnlySpan<byte> items)
+    {
+        using var writer = new SqlByteWriter(checked(SizeOfHead(units: 1, answerBytesMax) + items.Length));
+        WriteHead(writer, flags, units: 1, answerBytesMax);
+        items.CopyTo(writer.Take(items.Length));
+        return writer.TakeArray();
+    }
+
+    /// <summary>Converts a command to a transaction's call, without decoding its statements.</summary>
+    /// <returns>The call, and the command's <see cref="SqlRequest.TimeLimit"/>.</returns>
+    /// <exception cref="SqlFormatException">The command is malformed, or contains no statements.</exception>
+    internal static (byte[] Call, TimeSpan TimeLimit) ToCall(ReadOnlyMemory<byte> command, int answerBytesMax)
+    {
+        switch (ReadOwnKind(command, out ReadOnlyMemory<byte> body))
+        {
+            case SqlCommandKind.Statements:
+                SqlCommandHead head = ReadHead(body, out SqlItemReader items);
+                items.Validate();
+                _ = ConnectionParameter.Read(items);
+                var reader = new SqlByteReader(body);
+                byte flags = reader.ReadByte("the flags of a command");
+                reader.ReadNumber("a step budget", 0, long.MaxValue);
+                reader.ReadNumber("a limit for the answer", 0, long.MaxValue);
+                return (EncodeCall(flags, answerBytesMax, reader.Rest.Span), head.TimeLimit);
+            case SqlCommandKind.Vacuum:
+                return (EncodeCall(new([new SqlStatement("VACUUM")]) { AnswerBytesMax = answerBytesMax }), default);
+            default:
+                throw new SqlFormatException("Expected statements for a transaction.");
+        }
     }
 
     /// <summary>Encodes one call of an interactive transaction (<c>TransactionRun.Call</c>).</summary>
@@ -59,9 +115,7 @@ internal static class SqlCommandCodec
     {
         SqlFormat.CheckAtLeast(request.AnswerBytesMax, SqlFormat.AnswerBytesMin);
         using var writer = new SqlByteWriter();
-        writer.Write(FlagsOf(request));
-        writer.WriteNumber(1);
-        writer.WriteNumber(request.AnswerBytesMax);
+        WriteHead(writer, FlagsOf(request), units: 1, request.AnswerBytesMax);
         SqlItems.Write(writer, request.Statements, request.ExpectsRowCounts, request.Connection);
         return writer.Written.ToArray();
     }
@@ -370,6 +424,19 @@ internal static class SqlCommandCodec
             // A malformed command changes nothing, so it can share a transaction.
             return false;
         }
+    }
+
+    private static long UnitsOf(long stepBudget, TimeSpan timeLimit) =>
+        1 + ((WriteAllowance.Encode(stepBudget, timeLimit) - 1) / SqlFormat.StepsPerUnit);
+
+    private static int SizeOfHead(long units, int answerBytesMax) =>
+        1 + SqlByteWriter.SizeOf(units) + SqlByteWriter.SizeOf(answerBytesMax);
+
+    private static void WriteHead(SqlByteWriter writer, byte flags, long units, int answerBytesMax)
+    {
+        writer.Write(flags);
+        writer.WriteNumber(units);
+        writer.WriteNumber(answerBytesMax);
     }
 
     private static byte FlagsOf(SqlRequest request) =>

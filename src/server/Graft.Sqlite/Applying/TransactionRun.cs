@@ -103,7 +103,7 @@ internal sealed class TransactionRun(WriterSession session, EntryExecutor? share
 
     /// <summary>Runs a call and records it.</summary>
     /// <param name="call">
-    /// The output of <see cref="SqlCommandCodec.EncodeCall"/>, which is retained and must not be modified afterwards.
+    /// The encoded call (<see cref="SqlCommandCodec"/>), which is retained and must not be modified afterwards.
     /// </param>
     /// <param name="pieces">
     /// Receives all but the last chunk of an unlimited result. Discard the chunks if the call aborts the transaction.

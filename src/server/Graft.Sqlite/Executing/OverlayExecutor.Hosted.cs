@@ -8,8 +8,6 @@ internal sealed partial class OverlayExecutor
 {
     private volatile HostedTransaction? _hosted;
 
-    protected override bool HasPreparedCommit => _hosted is { Commit: not null };
-
     /// <summary>Runs a step of a transaction on the caller's thread, which must have a large stack.</summary>
     /// <param name="transaction">The transaction.</param>
     /// <param name="earlier">The calls to replay, if this is the transaction's first step here.</param>

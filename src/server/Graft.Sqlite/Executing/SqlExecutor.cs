@@ -42,15 +42,10 @@ internal abstract class SqlExecutor : ICommandExecutor, IEffectsParts
     /// <summary>Whether the executor accepts more work.</summary>
     protected bool IsUsable => !IsStopped && !_hasEnded && _parts is null;
 
-    /// <summary>Whether the next command is probably a commit whose statements have already run. Thread-safe.</summary>
-    protected virtual bool HasPreparedCommit => false;
-
     public Task RunAsync(Action work)
     {
         RecordUse();
-
-        // All writers wait for such a commit, which takes less time than waking the executor's thread.
-        return HasPreparedCommit ? _worker.RunForClientAsync(Work) : _worker.RunAsync(Work);
+        return _worker.RunForClientAsync(Work);
 
         void Work()
         {

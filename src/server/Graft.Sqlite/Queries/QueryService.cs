@@ -51,8 +51,29 @@ internal sealed class QueryService(
         CancellationToken cancellation
     ) => new(Start(query, context, streamCancellation: null, cancellation).Task);
 
-    /// <summary>Starts a query. <see cref="QueryJob"/> describes the parameters.</summary>
-    internal QueryJob Start(
+    /// <summary>Runs a query, and streams its result if that turns out to be large.</summary>
+    /// <remarks>The token doesn't cancel the stream.</remarks>
+    /// <exception cref="SqlFormatException">The query is malformed.</exception>
+    /// <exception cref="QueryFailedException">The database could not be read.</exception>
+    /// <exception cref="OperationCanceledException">The query was canceled.</exception>
+    internal async ValueTask<EncodedRead> ReadAsync(
+        ReaderQuery query,
+        QueryContext context,
+        CancellationToken cancellation
+    )
+    {
+        // A stream takes over the source. The source has no timer, and so needs no disposal otherwise.
+        var stop = new CancellationTokenSource();
+        await using CancellationTokenRegistration link = cancellation.UnsafeRegister(
+            static source => ((CancellationTokenSource)source!).Cancel(),
+            stop
+        );
+        QueryJob job = Start(query, context, stop, stop.Token);
+        ReadOnlyMemory<byte> whole = await job.Task;
+        return new EncodedRead(whole, job.Stream, context.Applied);
+    }
+
+    private QueryJob Start(
         ReaderQuery query,
         QueryContext context,
         CancellationTokenSource? streamCancellation,
@@ -127,19 +148,34 @@ internal sealed class QueryService(
     }
 
     /// <summary>
-    /// Starts a query and waits for its first chunk, because until then the query may restart on a later snapshot. The
-    /// enumerator throws any error.
+    /// Starts a query and waits for its first chunk, because until then the query may restart on a later snapshot.
     /// </summary>
+    /// <inheritdoc cref="ReadAsync" path="/exception"/>
     internal async ValueTask<SqlStream> OpenStreamAsync(
         SqlQuery query,
         QueryContext context,
         CancellationToken cancellation
     )
     {
-        StreamingResult result = Begin(query, context, cancellation);
-        await result.WaitUntilReadyAsync();
-        result.ExpireUnlessRead(time);
-        return SqlStream.Of(result.ReadAsync(CancellationToken.None), context.Applied);
+        ReaderQuery encoded = SqlQueryCodec.ForReader(query);
+        var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        StreamingResult? stream = null;
+        try
+        {
+            QueryJob job = Start(encoded, context, stop, stop.Token);
+            ReadOnlyMemory<byte> whole = await job.Task;
+            stream = job.Stream;
+            stream?.ExpireUnlessRead(time);
+            return SqlStream.Of(
+                stream?.ReadAsync(CancellationToken.None) ?? new WholeAnswer(SqlAnswerCodec.Decode(whole)),
+                context.Applied
+            );
+        }
+        finally
+        {
+            // A stream takes over the source.
+            (stream is null ? stop : null)?.Dispose();
+        }
     }
 
     private StreamingResult Begin(SqlQuery query, QueryContext context, CancellationToken cancellation)

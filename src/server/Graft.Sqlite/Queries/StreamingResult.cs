@@ -25,9 +25,6 @@ internal sealed class StreamingResult(
     /// <summary>Called whenever the consumer asks for a chunk.</summary>
     internal Action? OnTake { get; init; }
 
-    /// <summary>The whole result, if it is known to be one chunk; otherwise empty.</summary>
-    internal ReadOnlyMemory<byte> OnlyChunk { get; init; }
-
     /// <summary>Waits for the first chunk. A short result resumes the caller on the query's thread.</summary>
     internal Task WaitForFirstAsync() => chunks.WaitForFirstAsync(running);
 

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Graft.Sqlite;
 
 /// <summary>Counts a node's conflicts, and finds the transactions that keep having them. Thread-safe.</summary>
@@ -23,11 +25,12 @@ internal sealed class ConflictHistory(TimeProvider time)
     private readonly Dictionary<(string? User, string Shape), (int Losses, long At)> _deferred = [];
 
     /// <summary>Returns a call's first statement, ignoring savepoints, whose names vary.</summary>
-    internal static string? FindFirstStatement(SqlRequest call)
+    internal static string? FindFirstStatement(byte[] call)
     {
-        foreach (SqlStatement statement in call.Statements)
+        SqlCommandCodec.ReadHead(call, out SqlItemReader items);
+        while (items.ReadItem())
         {
-            string sql = statement.TextBytes <= TextBytesMax ? statement.Sql : "";
+            string sql = items.Sql.Length <= TextBytesMax ? Encoding.UTF8.GetString(items.Sql.Span) : "";
             if (!sql.StartsWith("SAVEPOINT", StringComparison.OrdinalIgnoreCase) || sql.AsSpan(..^1).Contains(';'))
             {
                 return sql;

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Graft.Consensus;
 using Graft.Network;
 
@@ -33,7 +34,7 @@ internal sealed class OpenTransaction(
 
     // Serializes the calls. Initially held, and released once the transaction has begun.
     private readonly SemaphoreSlim _callLock = new(0, 1);
-    private readonly List<string> _texts = [];
+    private readonly List<ReadOnlyMemory<byte>> _texts = [];
     private long _began = time.GetTimestamp();
     private long _lastUsed = time.GetTimestamp();
     private (DateTimeOffset Time, long Timestamp) _start;
@@ -168,13 +169,12 @@ internal sealed class OpenTransaction(
     internal void Track() => _work = manager.Activity.Track(Runner.Activity);
 
     /// <summary>Begins the transaction. <see cref="Admit"/> must be called next.</summary>
-    internal void Begin(ForkedSession forked, in TransactionHead head, StatementRights? rights)
+    internal void Begin(ForkedSession? forked, in TransactionHead head, StatementRights? rights)
     {
-        forked.Begin(head, rights);
         _began = WriteLock is null ? _began : time.GetTimestamp();
         writeLock?.Waited = TimeSpan.Zero;
         (_ids, _start) = (head.Ids, (head.Time, time.GetTimestamp()));
-        Runner.Begin(forked);
+        Runner.Begin(forked, head, rights);
         WatchConnection(Options.Disconnected);
     }
 
@@ -188,25 +188,39 @@ internal sealed class OpenTransaction(
     }
 
     /// <summary>Runs a call whose result has no size limit.</summary>
-    /// <returns>The result. The call has already completed.</returns>
     /// <inheritdoc cref="CallAsync(SqlRequest, int, CancellationToken)"/>
-    internal async ValueTask<StreamingResult> StreamAsync(SqlRequest request, CancellationToken cancellation)
+    internal ValueTask<EncodedRead> RunAsync(SqlRequest request, CancellationToken cancellation) =>
+        RunAsync(
+            SqlCommandCodec.EncodeCall(request with { AnswerBytesMax = int.MaxValue }),
+            request.TimeLimit,
+            cancellation
+        );
+
+    /// <summary>Runs an encoded call, and then returns its result, as a stream if that is large.</summary>
+    /// <inheritdoc cref="CallAsync(byte[], TimeSpan, CancellationToken)"/>
+    internal async ValueTask<EncodedRead> RunAsync(byte[] call, TimeSpan timeLimit, CancellationToken cancellation)
     {
         ResultChunks chunks = manager.NewChunks();
         try
         {
-            ReadOnlyMemory<byte> last = await CallAsync(request, int.MaxValue, chunks, cancellation);
+            ReadOnlyMemory<byte> last = await CallAsync(call, timeLimit, chunks, cancellation);
+            if (!chunks.IsLarge && last.Length <= PagedResult.PartBytesMax)
+            {
+                chunks.Dispose();
+                return new EncodedRead(last, Stream: null, BeganAt);
+            }
+
             if (SqlAnswerCodec.IsRefused(last.Span))
             {
                 chunks.Restart();
             }
 
             chunks.End(last);
-            return new StreamingResult(chunks, Task.CompletedTask)
+            var stream = new StreamingResult(chunks, Task.CompletedTask)
             {
                 OnTake = writeLock is null ? null : writeLock.Touch,
-                OnlyChunk = chunks.IsLarge ? default : last,
             };
+            return new EncodedRead(default, stream, BeganAt);
         }
         catch
         {
@@ -225,89 +239,108 @@ internal sealed class OpenTransaction(
         SqlRequest request,
         int answerBytesMax,
         CancellationToken cancellation
-    ) => CallAsync(request, Math.Min(answerBytesMax, SqlQuery.AnswerBytesCeiling), null, cancellation);
+    )
+    {
+        request = request with { AnswerBytesMax = Math.Min(answerBytesMax, SqlQuery.AnswerBytesCeiling) };
+        return CallAsync(SqlCommandCodec.EncodeCall(request), request.TimeLimit, cancellation);
+    }
 
-    private async ValueTask<ReadOnlyMemory<byte>> CallAsync(
-        SqlRequest request,
-        int answerBytesMax,
+    /// <summary>Runs an encoded call.</summary>
+    /// <param name="call">The call, which must never be modified again.</param>
+    /// <param name="timeLimit">The value of <see cref="SqlRequest.TimeLimit"/>.</param>
+    /// <param name="cancellation">Cancels the wait for an earlier call.</param>
+    /// <returns>The encoded result. If the whole call was rejected, the transaction is aborted.</returns>
+    /// <exception cref="SqlFormatException">The call is malformed. The transaction stays open.</exception>
+    /// <exception cref="TransactionRefusedException">The transaction has ended.</exception>
+    internal ValueTask<ReadOnlyMemory<byte>> CallAsync(
+        byte[] call,
+        TimeSpan timeLimit,
+        CancellationToken cancellation
+    ) => CallAsync(call, timeLimit, chunks: null, cancellation);
+
+    private ValueTask<ReadOnlyMemory<byte>> CallAsync(
+        byte[] call,
+        TimeSpan timeLimit,
         ResultChunks? chunks,
         CancellationToken cancellation
     )
     {
-        byte[] call = SqlCommandCodec.EncodeCall(request with { AnswerBytesMax = answerBytesMax });
+        SqlCommandCodec.ReadHead(call, out SqlItemReader items);
+        items.Validate();
+        ReadOnlyMemory<byte> text = items.ReadItem() && items.Sql.Length <= KeptTextBytes ? items.Sql : default;
+
+        // The text outlives the call's memory reservation.
+        text = call.Length <= KeptTextBytes ? text : text.ToArray();
 
         // The rewritten call has the same result under every rule set.
-        call = request.BindStrictly ? SurplusPrecheck.RewriteBody(call) ?? call : call;
-        return await SerializeAsync(
-            async () =>
-            {
-                HasOnlyRead = false;
-                if (!manager.HasSameRights(this))
-                {
-                    var changed = new SqlFailure(
-                        SqlFailure.OfRequest,
-                        ResultCode.BusySnapshot,
-                        $"the permissions of {Options.User} have changed; retry the transaction"
-                    );
-                    await CloseAsync(changed);
-                    throw TransactionRefusedException.Of(changed);
-                }
+        call = SurplusPrecheck.RewriteBody(call) ?? call;
+        return SerializeAsync(() => RunCallAsync(call, text, timeLimit, chunks, cancellation), cancellation);
+    }
 
-                string text = request.Statements is [{ TextBytes: <= KeptTextBytes } first, ..] ? first.Sql : "";
-                bool locksEarly = false;
-                if (LocksLate && _firstText is null && ConflictHistory.FindFirstStatement(request) is { } found)
-                {
-                    _firstText = found;
-                    locksEarly = manager.Conflicts.IsStarving(Options.User, found);
-                }
+    private async ValueTask<ReadOnlyMemory<byte>> RunCallAsync(
+        byte[] call,
+        ReadOnlyMemory<byte> text,
+        TimeSpan timeLimit,
+        ResultChunks? chunks,
+        CancellationToken cancellation
+    )
+    {
+        HasOnlyRead = false;
+        if (!manager.HasSameRights(this))
+        {
+            var changed = new SqlFailure(
+                SqlFailure.OfRequest,
+                ResultCode.BusySnapshot,
+                $"the permissions of {Options.User} have changed; retry the transaction"
+            );
+            await CloseAsync(changed);
+            throw TransactionRefusedException.Of(changed);
+        }
 
-                Runner.AllowTime(request.TimeLimit);
-                TransactionStep step = await CloseOnRefusalAsync(
-                    Runner.CallAsync(call, chunks, locksEarly, cancellation),
-                    cancellation
-                );
-                _texts.Add(text);
-                ReadOnlyMemory<byte> result = step.Result;
+        bool locksEarly = false;
+        if (LocksLate && _firstText is null && ConflictHistory.FindFirstStatement(call) is { } found)
+        {
+            _firstText = found;
+            locksEarly = manager.Conflicts.IsStarving(Options.User, found);
+        }
 
-                // Encoding a long response takes time, and the group's next turn may be deferred to a poller thread.
-                if (
-                    InlineWork.IsOwnEvent
-                    && (result.Length > PendingRead.InlineResultBytesMax || chunks is { IsLarge: true })
-                )
-                {
-                    await Task.Yield();
-                }
-
-                if (!step.IsOpen)
-                {
-                    await CloseAsync(SqlAnswerCodec.Decode(result).FirstFailure ?? TransactionRefusedException.Ended);
-                    return result;
-                }
-
-                SqlFailure? reason =
-                    Options.IsReadOnly && step.HasWritten
-                        ? new SqlFailure(
-                            SqlFailure.OfRequest,
-                            ResultCode.ReadOnly,
-                            "attempt to write a readonly database"
-                        )
-                        : manager.ReserveCallMemory(step.CommandBytes, ref _bytes, Options.Asker);
-                if (reason is null)
-                {
-                    HasOnlyRead = !step.NeedsCommit;
-                    if (IsOptimistic && step.HasWritten)
-                    {
-                        manager.Writers.RecordCall(Id);
-                    }
-
-                    return result;
-                }
-
-                await CloseAsync(reason);
-                throw TransactionRefusedException.Of(reason);
-            },
+        Runner.AllowTime(timeLimit);
+        TransactionStep step = await CloseOnRefusalAsync(
+            Runner.CallAsync(call, chunks, locksEarly, cancellation),
             cancellation
         );
+        _texts.Add(text);
+        ReadOnlyMemory<byte> result = step.Result;
+
+        // Encoding a long response takes time, and the group's next turn may be deferred to a poller thread.
+        if (InlineWork.IsOwnEvent && (result.Length > PendingRead.InlineResultBytesMax || chunks is { IsLarge: true }))
+        {
+            await Task.Yield();
+        }
+
+        if (!step.IsOpen)
+        {
+            await CloseAsync(SqlAnswerCodec.Decode(result).FirstFailure ?? TransactionRefusedException.Ended);
+            return result;
+        }
+
+        SqlFailure? reason =
+            Options.IsReadOnly && step.HasWritten
+                ? new SqlFailure(SqlFailure.OfRequest, ResultCode.ReadOnly, "attempt to write a readonly database")
+                : manager.ReserveCallMemory(step.CommandBytes, ref _bytes, Options.Asker);
+        if (reason is null)
+        {
+            HasOnlyRead = !step.NeedsCommit;
+            if (IsOptimistic && step.HasWritten)
+            {
+                manager.Writers.RecordCall(Id);
+            }
+
+            return result;
+        }
+
+        await CloseAsync(reason);
+        throw TransactionRefusedException.Of(reason);
     }
 
     /// <summary>Creates the commit command and closes the transaction.</summary>
@@ -401,7 +434,12 @@ internal sealed class OpenTransaction(
 
         if (failure is { Code: ResultCode.BusySnapshot })
         {
-            manager.Conflicts.Record(ConflictTable.Find(failure.Message, _texts));
+            manager.Conflicts.Record(
+                ConflictTable.Find(
+                    failure.Message,
+                    _texts.ConvertAll(static text => Encoding.UTF8.GetString(text.Span))
+                )
+            );
             if (_firstText is not null)
             {
                 manager.Conflicts.RecordDeferred(Options.User, _firstText);

@@ -73,7 +73,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                     IsLockTimeoutDeadline = true,
                     Disconnected = context.Disconnected,
                 },
-                first.IsEmpty ? null : StatementsOf(first),
+                first.IsEmpty ? null : SqlCommandCodec.ToCall(first, int.MaxValue),
                 asker,
                 context,
                 cancellation
@@ -241,9 +241,6 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
         : transaction.IsReferable ? RemoteCall.EncodeReferable(result)
         : RemoteCall.EncodeAnswer(result, transaction.HasOnlyRead);
 
-    private static SqlRequest StatementsOf(ReadOnlyMemory<byte> command) =>
-        SqlCommandCodec.Decode(command) ?? throw new SqlFormatException("Expected statements for a transaction.");
-
     /// <summary>Starts a query whose result the client fetches in parts, and returns the first part.</summary>
     internal async ValueTask<ReadOnlyMemory<byte>> ReadAsync(
         QueryService database,
@@ -265,21 +262,16 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
             return RemoteCall.EncodeRefusal(limitError, isOpen: true);
         }
 
-        // The call's token must not cancel the later parts. The source has no timer, and so needs no disposal.
-        var stop = new CancellationTokenSource();
-        await using CancellationTokenRegistration link = cancellation.UnsafeRegister(
-            static source => ((CancellationTokenSource)source!).Cancel(),
-            stop
+        EncodedRead read = await database.ReadAsync(
+            user is null ? query : query with { User = user },
+            context,
+            cancellation
         );
-        QueryJob job = database.Start(user is null ? query : query with { User = user }, context, stop, stop.Token);
-        ReadOnlyMemory<byte> whole = await job.Task;
-        if (job.Stream is not { } stream)
+        if (read.Stream is not { } stream)
         {
-            return RemoteCall.EncodeAnswer(new AnswerPart(HasMore: false, IsCut: false, Self, 0, whole).Encode());
+            return RemoteCall.EncodeAnswer(new AnswerPart(HasMore: false, IsCut: false, Self, 0, read.Result).Encode());
         }
 
-        // The stream disposes the source.
-        await link.DisposeAsync();
         if (Drain.Begun.IsCancellationRequested)
         {
             await stream.DisposeAsync();
@@ -298,16 +290,20 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
         switch (call.Kind)
         {
             case RemoteCallKind.Execute:
+                (byte[] statements, TimeSpan timeLimit) = SqlCommandCodec.ToCall(call.Body, AnswerBytesMax);
                 ReadOnlyMemory<byte> answer = await transaction.CallAsync(
-                    StatementsOf(call.Body),
-                    AnswerBytesMax,
+                    statements,
+                    timeLimit,
                     CancellationToken.None
                 );
                 return EncodeResult(answer.Span, transaction);
             case RemoteCallKind.Stream:
                 return results.WhyNot(asker) is { } limitError
                     ? RemoteCall.EncodeRefusal(limitError, isOpen: true)
-                    : EncodeResult((await StreamAsync(transaction, StatementsOf(call.Body), asker)).Span, transaction);
+                    : EncodeResult(
+                        (await StreamAsync(transaction, SqlCommandCodec.ToCall(call.Body, int.MaxValue), asker)).Span,
+                        transaction
+                    );
             case RemoteCallKind.Prepare:
                 return await PrepareAsync(transaction);
             default:
@@ -320,18 +316,14 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 
     private async ValueTask<ReadOnlyMemory<byte>> StreamAsync(
         OpenTransaction transaction,
-        SqlRequest request,
+        (byte[] Call, TimeSpan TimeLimit) request,
         QueryPrincipal asker
     )
     {
-        StreamingResult result = await transaction.StreamAsync(request, CancellationToken.None);
-        if (result.OnlyChunk.Length is 0 or > PagedResult.PartBytesMax)
-        {
-            return await results.BeginAsync(result, asker, transaction.Options.User, CancellationToken.None);
-        }
-
-        await result.DisposeAsync();
-        return new AnswerPart(HasMore: false, IsCut: false, Self, Id: 0, result.OnlyChunk).Encode();
+        EncodedRead read = await transaction.RunAsync(request.Call, request.TimeLimit, CancellationToken.None);
+        return read.Stream is { } stream
+            ? await results.BeginAsync(stream, asker, transaction.Options.User, CancellationToken.None)
+            : new AnswerPart(HasMore: false, IsCut: false, Self, Id: 0, read.Result).Encode();
     }
 
     // Clients of all releases try the next node after this error.
@@ -359,7 +351,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 
     private async ValueTask<ReadOnlyMemory<byte>> BeginAsync(
         SqlTransactionOptions options,
-        SqlRequest? first,
+        (byte[] Call, TimeSpan TimeLimit)? first,
         QueryPrincipal asker,
         QueryContext context,
         CancellationToken cancellation
@@ -389,7 +381,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
             {
                 try
                 {
-                    answer = [.. name, .. (await StreamAsync(transaction, first, asker)).Span];
+                    answer = [.. name, .. (await StreamAsync(transaction, first.Value, asker)).Span];
                 }
                 catch (TransactionRefusedException)
                 {

@@ -72,6 +72,9 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
     /// <inheritdoc cref="LockRequest.IsBehind"/>
     internal bool IsBehind => _request is { IsBehind: true };
 
+    /// <summary>Whether the last grant included the executor, and no earlier write was in flight.</summary>
+    internal bool RunsAlone => _request is { Executor: OverlayExecutor, IsBehind: false };
+
     /// <summary>The leader's current time; null before the grant, or if the leader doesn't report its time.</summary>
     internal DateTimeOffset? LeaderTime => _request?.LeaderTimeAt(writeLock.Now);
 

@@ -4,8 +4,8 @@ using System.Security.Cryptography;
 namespace Graft.Sqlite;
 
 /// <summary>
-/// Manages the interactive transactions that are open on this node. Each has a fork of the database, and is rolled
-/// back on expiry. Thread-safe.
+/// Manages the interactive transactions that are open on this node. Most have a fork of the database, and each is
+/// rolled back on expiry. Thread-safe.
 /// </summary>
 /// <param name="database">
 /// Returns the current database, or throws if it accepts no transactions. Called in a job of the writer.
@@ -167,11 +167,12 @@ internal sealed class TransactionManager(
             StatementRights? rights = options.User is { } user
                 ? new BytecodePermissionCheck(transaction.Account, user, isQuery: false)
                 : null;
+            bool needsFork = transaction.WriteLock is not { RunsAlone: true };
             TransactionHead head = await writer.RunShortAsync(
-                self => self.CreateHead(transaction, seed, self.Fork(ref forked)),
+                self => self.CreateHead(transaction, seed, needsFork ? self.Fork(ref forked) : database()),
                 this
             );
-            transaction.Begin(forked!, head, rights);
+            transaction.Begin(forked, head, rights);
             return transaction;
         }
         catch
@@ -200,12 +201,10 @@ internal sealed class TransactionManager(
         && LockLimit?.Invoke() > TimeSpan.Zero
         && (options.User is null || AccountOf(options)?.Rights.MaySomewhere(TableAccess.Write) == true);
 
-    /// <summary>Replaces a transaction's fork with one of the latest commit, on which no call has run.</summary>
+    /// <summary>Forks the latest commit for a transaction that has begun. No call has run on the new fork.</summary>
     /// <exception cref="SqliteException">A fork could not be created.</exception>
-    internal async ValueTask<ForkedSession> ForkAgainAsync(ForkedSession old)
+    internal async ValueTask<ForkedSession> ForkAsync(TransactionHead head, StatementRights? rights)
     {
-        (TransactionHead head, StatementRights? rights) = old.Settings;
-        await TakeBackAsync(old);
         ForkedSession? forked = null;
         long schema = await writer.RunShortAsync(self => self.Fork(ref forked).SchemaNumber, this);
         forked!.Begin(head with { SchemaNumber = schema }, rights);
@@ -391,10 +390,7 @@ internal sealed class TransactionManager(
             budgets.Transactions.Take(id, isQueued, isQueued ? QueuedMax : OpenMax, _open.Count);
             TransactionLock? writeLock =
                 limit > TimeSpan.Zero
-                    ? new TransactionLock(WriteLock!, limit, options.IsCommittedElsewhere, time)
-                    {
-                        IsRequested = isQueued,
-                    }
+                    ? new TransactionLock(WriteLock!, limit, options.IsServed, time) { IsRequested = isQueued }
                     : null;
             var transaction = new OpenTransaction(this, id, options, writeLock, time) { IsQueued = isQueued };
             _open.Add(transaction.Id, transaction);

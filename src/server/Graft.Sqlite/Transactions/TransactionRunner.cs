@@ -8,7 +8,8 @@ namespace Graft.Sqlite;
 /// </summary>
 /// <remarks>
 /// A holder on the leader runs on the executor. Every other transaction runs on its fork, and so does a holder that
-/// the executor has dropped. A transaction moves by replaying its calls, which must return the same results.
+/// the executor has dropped. A transaction moves by replaying its calls, which must return the same results. A holder
+/// with no earlier write in flight has no fork until it needs one.
 /// </remarks>
 /// <param name="manager">The manager that owns the transaction.</param>
 /// <param name="owner">The transaction.</param>
@@ -27,6 +28,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
     private volatile OverlayExecutor? _executor;
     private volatile HostedTransaction? _hosted;
     private ForkState _forkState;
+    private StatementRights? _rights;
 
     // Why earlier results may have changed, if the lock was lost and taken again.
     private LockOutcome? _loss;
@@ -58,15 +60,19 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
     /// <inheritdoc cref="WriteLimits.Allowed"/>
     internal TimeSpan TimeLimit => _hosted?.TimeLimit ?? _forked?.Limits?.Allowed ?? TimeSpan.Zero;
 
-    private TransactionHead Head => _forked!.Settings.Head;
+    private TransactionHead Head { get; set; }
 
     private IdShare Ids => (IdShare)Head.Ids!;
 
     private bool LacksLock => writeLock is { IsRequested: false } or { IsLost: true } && manager.MayLock(owner.Options);
 
-    /// <summary>Continues on a fork on which no call has run, or on the executor if the grant includes one.</summary>
-    internal void Begin(ForkedSession forked) =>
-        (_forked, _executor, Applied) = (forked, writeLock?.Request?.Executor as OverlayExecutor, forked.Applied);
+    /// <summary>Begins on the executor if the grant includes one, and otherwise on the fork.</summary>
+    internal void Begin(ForkedSession? forked, in TransactionHead head, StatementRights? rights)
+    {
+        forked?.Begin(head, rights);
+        (_forked, Head, _rights, Applied) = (forked, head, rights, forked?.Applied ?? default);
+        _executor = writeLock?.Request?.Executor as OverlayExecutor;
+    }
 
     /// <summary>Sets the time limit, unless it is zero. Has no effect after the first call.</summary>
     internal void AllowTime(TimeSpan limit)
@@ -74,18 +80,13 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
         if (
             limit > TimeSpan.Zero
             && _calls.Count == 0
-            && !_forked!.IsActive
+            && _forked is not { IsActive: true }
             && Head.StepBudget >= SqlRequest.StepBudgetMax
             && manager.TimeLimit() > TimeSpan.Zero
         )
         {
-            _forked.Begin(
-                Head with
-                {
-                    TimeLimit = limit < WriteAllowance.TimeMax ? limit : WriteAllowance.TimeMax,
-                },
-                _forked.Settings.Rights
-            );
+            Head = Head with { TimeLimit = limit < WriteAllowance.TimeMax ? limit : WriteAllowance.TimeMax };
+            _forked?.Begin(Head, _rights);
         }
     }
 
@@ -170,10 +171,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
 
         _calls.Clear();
         (_executor, _hosted, Last) = (null, null, new TransactionStep());
-        if (TakeFork() is { } forked)
-        {
-            await manager.TakeBackAsync(forked);
-        }
+        await ReturnForkAsync();
     }
 
     /// <summary>Detaches the fork, which no call may be using.</summary>
@@ -240,7 +238,7 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
                 {
                     // The command contains only results that the client already has.
                     safe = step;
-                    _forked!.RollBack();
+                    _forked?.RollBack();
                 }
                 else if (
                     step is not null
@@ -381,8 +379,8 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
             );
         }
 
-        await ForkAgainAsync();
-        Begin(_forked!);
+        await (writeLock.RunsAlone ? ReturnForkAsync() : ForkAgainAsync());
+        _executor = writeLock.Request!.Executor as OverlayExecutor;
 
         Task WaitAsync(CancellationToken token) => writeLock.AcquireAsync(Head.Seed, waitMax, grantTimeout, token);
     }
@@ -397,9 +395,16 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
         (_executor, _hosted) = (null, null);
     }
 
-    // Gives the fork the writes that were in flight at the grant. Returns false if the lock was lost first.
+    // Provides a fork with the writes that preceded the grant. Returns false if the lock was lost first, in which case
+    // the fork has an earlier or a later state.
     private async ValueTask<bool> CatchUpAsync()
     {
+        if (_forked is null)
+        {
+            await ForkAgainAsync();
+            return writeLock!.State == WriteLockState.Held;
+        }
+
         if (writeLock is not { IsBehind: true })
         {
             return true;
@@ -414,12 +419,15 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
         return true;
     }
 
+    private ValueTask ReturnForkAsync() => TakeFork() is { } forked ? manager.TakeBackAsync(forked) : default;
+
     private async ValueTask ForkAgainAsync()
     {
         try
         {
-            (_forked, _forkState) = (await manager.ForkAgainAsync(TakeFork()!), ForkState.Stale);
-            Applied = _forked.Applied;
+            await ReturnForkAsync();
+            ForkedSession forked = await manager.ForkAsync(Head, _rights);
+            (_forked, _forkState, Head, Applied) = (forked, ForkState.Stale, forked.Settings.Head, forked.Applied);
         }
         catch (Exception exception) when (exception is TransactionRefusedException or InvalidOperationException)
         {

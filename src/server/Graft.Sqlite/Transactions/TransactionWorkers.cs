@@ -40,13 +40,14 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
 
     /// <summary>Runs work on the least busy thread.</summary>
     /// <exception cref="ObjectDisposedException">The workers have been disposed.</exception>
-    internal async Task RunAsync(Action work)
+    internal Task RunAsync(Action work)
     {
         WorkerSlot chosen;
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_disposed, this);
-            WorkerSlot? free = _workers.MinBy(static worker => worker.Jobs);
+            WorkerSlot? free = _workers.Find(static worker => worker.Jobs == 0)
+                ?? _workers.MinBy(static worker => worker.Jobs);
             if (free is null || (free.Jobs > 0 && _workers.Count < WorkersMax))
             {
                 free = new WorkerSlot(new SqliteWorker(Name, inline, isOnDemand: true));
@@ -58,17 +59,20 @@ internal sealed class TransactionWorkers(bool inline) : IDisposable
             chosen.Jobs++;
         }
 
-        try
+        return chosen.Worker.RunForClientAsync(() =>
         {
-            await chosen.Worker.RunForClientAsync(() => WithinShare(work));
-        }
-        finally
-        {
-            lock (_gate)
+            try
             {
-                chosen.Jobs--;
+                WithinShare(work);
             }
-        }
+            finally
+            {
+                lock (_gate)
+                {
+                    chosen.Jobs--;
+                }
+            }
+        });
     }
 
     private void WithinShare(Action work)

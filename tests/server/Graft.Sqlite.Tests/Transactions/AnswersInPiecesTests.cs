@@ -73,8 +73,8 @@ public sealed class AnswersInPiecesTests
         var all = new List<SqlAnswer>();
         await foreach (
             SqlAnswer piece in (
-                await transaction.StreamAsync(TestDatabase.Request("SELECT * FROM t"), default)
-            ).ReadAsync(default)
+                await transaction.RunAsync(TestDatabase.Request("SELECT * FROM t"), default)
+            ).Stream!.ReadAsync(default)
         )
         {
             Assert.Null(piece.FirstFailure);
@@ -96,7 +96,7 @@ public sealed class AnswersInPiecesTests
         SqlRequest request = TestDatabase.Request(
             "SELECT id, text, abs(iif(id=3000, -9223372036854775807-1, 1)) FROM t"
         );
-        await foreach (SqlAnswer piece in (await transaction.StreamAsync(request, default)).ReadAsync(default))
+        await foreach (SqlAnswer piece in (await transaction.RunAsync(request, default)).Stream!.ReadAsync(default))
         {
             all.Add(piece);
         }

@@ -1,0 +1,137 @@
+#pragma warning disable MA0040, xUnit1051 // Simulations on virtual time need no cancellation.
+using Graft.Consensus;
+using static Graft.Sqlite.Tests.LockCluster;
+
+namespace Graft.Sqlite.Tests;
+
+/// <summary>The entry points that take encoded statements, and the steps that they complete without waiting.</summary>
+public sealed class EncodedCallTests
+{
+    private const int ResultBytesMax = 1000;
+
+    [Fact]
+    public void A_lease_read_completes_at_once_unless_an_acknowledged_write_needs_a_commit() =>
+        Play(
+            async (_, at) =>
+            {
+                SqliteDatabase leader = at("a");
+                await QueryAsync(leader, Read);
+
+                ValueTask<EncodedRead> before = ReadAsync(leader, Read, ReadConsistency.Lease);
+                bool wasImmediate = before.IsCompleted;
+                string first = Text((await before).Result);
+                EncodedWrite written = await leader.WriteOnceAsync(Command(Add), null, null, default, default);
+                EncodedRead after = await ReadAsync(leader, Read, ReadConsistency.Lease);
+
+                Assert.True(wasImmediate);
+                Assert.Equal(("0", "1"), (first, Text(after.Result)));
+                Assert.True(after.Applied >= written.Index);
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void A_linearizable_read_waits_for_a_quorum_and_streams_a_large_result(string node) =>
+        Play(
+            async (_, at) =>
+            {
+                await QueryAsync(at(node), Read);
+
+                ValueTask<EncodedRead> reading = ReadAsync(at(node), "SELECT zeroblob(300000)", default);
+                bool wasImmediate = reading.IsCompleted;
+                EncodedRead read = await reading;
+
+                await using StreamingResult stream = read.Stream!;
+                Assert.False(wasImmediate);
+                Assert.True(read.Result.IsEmpty);
+                Assert.True((await stream.TakeAsync()).Bytes.Length > 300_000);
+            }
+        );
+
+    [Fact]
+    public void Only_a_free_lock_is_granted_without_a_turn() =>
+        Play(
+            async (world, at) =>
+            {
+                IWriteLock writeLock = at("a").Machine.Transactions.WriteLock!;
+                await QueryAsync(at("a"), Read);
+                await world.World.DelayAsync(Flush);
+
+                Task<LockRequest?> first = AcquireAsync(1);
+                Task<LockRequest?> second = AcquireAsync(2);
+                (bool, bool) wereImmediate = (first.IsCompleted, second.IsCompleted);
+                Task writing = WriteAsync(at("a"), Add);
+                await world.World.DelayAsync(10 * Flush);
+                bool hasOvertaken = second.IsCompleted || writing.IsCompleted;
+                writeLock.Release((await first)!);
+                writeLock.Release((await second)!);
+                await writing;
+
+                Assert.Equal((true, false), wereImmediate);
+                Assert.False(hasOvertaken);
+
+                Task<LockRequest?> AcquireAsync(ulong token) =>
+                    writeLock.AcquireAsync(token, Limit, static () => default, isServed: false, Instant.Never, default);
+            }
+        );
+
+    [Theory]
+    [InlineData("a")]
+    [InlineData("b")]
+    public void A_transaction_survives_a_malformed_call_and_commits_the_others(string node) =>
+        Play(
+            async (_, at) =>
+            {
+                OpenTransaction open = await at(node).OpenAsync(Locking with { IsServed = true }, default, default);
+
+                await open.CallAsync(Call(Add), TimeSpan.Zero, default);
+                await Assert.ThrowsAsync<SqlFormatException>(async () =>
+                    await open.CallAsync(Call(Add)[..^1], TimeSpan.Zero, default)
+                );
+                EncodedRead own = await open.RunAsync(Call(Read), TimeSpan.Zero, default);
+                EncodedWrite committed = await at(node).CommitAsync(open, default, default);
+
+                Assert.Equal("1", Text(own.Result));
+                Assert.True(committed.Index > own.Applied);
+                Assert.Equal("1", await QueryAsync(at("c"), Read));
+            }
+        );
+
+    [Fact]
+    public void Encoded_items_give_the_same_command_and_call_as_their_request()
+    {
+        var request = new SqlRequest([new SqlStatement(Add)])
+        {
+            User = "ann",
+            BindStrictly = true,
+            TimeLimit = TimeSpan.FromMinutes(2),
+            AnswerBytesMax = ResultBytesMax,
+        };
+
+        byte[] command = SqlCommandCodec.Encode(
+            request.User,
+            SqlFormat.BindStrictly,
+            request.StepBudget,
+            request.TimeLimit,
+            ResultBytesMax,
+            Query(Add).Items.Span
+        );
+        (byte[] call, TimeSpan timeLimit) = SqlCommandCodec.ToCall(command, ResultBytesMax);
+
+        Assert.Equal(SqlCommandCodec.Encode(request), command);
+        Assert.Equal(SqlCommandCodec.EncodeCall(request), call);
+        Assert.Equal(request.TimeLimit, timeLimit);
+    }
+
+    private static ReaderQuery Query(string sql) => SqlQueryCodec.ForReader(new SqlQuery([new SqlStatement(sql)]));
+
+    private static byte[] Command(string sql) => SqlWire.Encode(TestDatabase.Request(sql));
+
+    private static byte[] Call(string sql) => SqlCommandCodec.EncodeCall(0, ResultBytesMax, Query(sql).Items.Span);
+
+    private static string Text(ReadOnlyMemory<byte> result) => TestDatabase.Text(SqlWire.DecodeAnswer(result));
+
+    private static ValueTask<EncodedRead> ReadAsync(SqliteDatabase node, string sql, ReadConsistency consistency) =>
+        node.ReadAsync(Query(sql), consistency, default, default);
+}
