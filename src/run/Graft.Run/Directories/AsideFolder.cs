@@ -24,6 +24,9 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
     // A file that lists the roots that were moved aside as a whole, with the name of each root.
     private readonly string _directoryList = Path.Join(home, "program-directories-aside");
 
+    // A file that lists the batches that may be pruned. Releases up to 0.5.0 promised to keep theirs.
+    private readonly string _prunableList = Path.Join(home, "program-aside-prunable");
+
     // Held while the folder is open, because LinuxLocalTree locks it exclusively.
     private readonly Lock _gate = new();
 
@@ -75,6 +78,11 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
 
         TreePath target = PathOf(batch).Child(path.Bytes.Span);
         bool isNew = folder.Stat(PathOf(batch)).Kind == LocalKind.Missing;
+        if (isNew && isUnconfirmed)
+        {
+            File.WriteAllLines(_prunableList, [.. ListPrunable().Append(batch).Select(static each => each.Name)]);
+        }
+
         CreateParents(folder, target);
         if (!source.TryRename(path, folder, target))
         {
@@ -99,7 +107,10 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
         if (_needsPruning)
         {
             (_current, _needsPruning) = (null, false);
-            if (Inspect(copies => copies.Prune(deletion => report(deletion, false))) is { } failure)
+            string? failure = Inspect(copies =>
+                copies.Prune([.. ListPrunable().Select(PathOf)], deletion => report(deletion, false))
+            );
+            if (failure is not null)
             {
                 report($"Could not prune {_path}. {failure}", true);
             }
@@ -151,6 +162,12 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
                 .Where(static batch => batch.IsUnconfirmed)
                 .OrderBy(static batch => (batch.Minute, batch.Number)),
         ];
+
+    private AsideBatch[] ListPrunable()
+    {
+        string[] names = File.Exists(_prunableList) ? File.ReadAllLines(_prunableList) : [];
+        return Array.FindAll(ListUnconfirmed(), batch => names.Contains(batch.Name, StringComparer.Ordinal));
+    }
 
     // Pruning orders the copies by directory name, so a new name must come last even if the clock went back.
     private AsideBatch ChooseUnconfirmed()

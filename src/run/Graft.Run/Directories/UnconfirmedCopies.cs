@@ -33,19 +33,22 @@ internal sealed class UnconfirmedCopies
     /// The first crash may have left the only complete copy of a file that was being rewritten, and the last one has
     /// left the latest data.
     /// </remarks>
+    /// <param name="batches">The batches to prune. The copies in all others stay, and don't count.</param>
     /// <param name="report">Logs a deletion.</param>
     /// <exception cref="IOException">Some copy could not be deleted. The others were.</exception>
-    internal void Prune(Action<string> report)
+    internal void Prune(HashSet<TreePath> batches, Action<string> report)
     {
+        List<Copy> prunable = _copies.FindAll(copy => batches.Contains(copy.Batch));
+
         // A WAL is useless without the same version of its database, so the two are kept or deleted together.
         HashSet<TreePath> kept =
         [
-            .. _copies
+            .. prunable
                 .GroupBy(static copy => copy.Original)
                 .SelectMany(static versions => (Copy[])[versions.First(), versions.Last()])
                 .Select(static copy => DatabaseCompanions.DatabaseOf(copy.Path)),
         ];
-        ILookup<bool, Copy> copies = _copies.ToLookup(copy => kept.Contains(DatabaseCompanions.DatabaseOf(copy.Path)));
+        ILookup<bool, Copy> copies = prunable.ToLookup(copy => kept.Contains(DatabaseCompanions.DatabaseOf(copy.Path)));
         IOException? failure = null;
         foreach (Copy copy in copies[false])
         {
@@ -60,8 +63,8 @@ internal sealed class UnconfirmedCopies
         }
 
         // A directory that isn't empty stays.
-        HashSet<TreePath> inUse = [.. copies[true].Select(static copy => copy.Batch)];
-        foreach ((_, TreePath path) in _directories.Where(directory => !inUse.Contains(directory.Batch)))
+        HashSet<TreePath> unused = [.. batches.Except(copies[true].Select(static copy => copy.Batch))];
+        foreach ((_, TreePath path) in _directories.Where(directory => unused.Contains(directory.Batch)))
         {
             TryDelete(path);
         }

@@ -47,6 +47,19 @@ public sealed class AsideFolderTests : IDisposable
     }
 
     [Fact]
+    public void The_copies_of_an_earlier_release_are_never_pruned()
+    {
+        foreach (int number in (int[])[1, 2, 3])
+        {
+            Write($"aside/20260131T120{number}Z-unconfirmed/data/table", number);
+        }
+
+        Array.ForEach([4, 5, 6], number => Crash(number, "table"));
+
+        Assert.Equal(["table 1", "table 2", "table 3", "table 4", "table 6"], ListCopies());
+    }
+
+    [Fact]
     public void A_database_is_kept_as_long_as_its_WAL()
     {
         Crash(1, "app.db");
@@ -82,12 +95,14 @@ public sealed class AsideFolderTests : IDisposable
     [Fact]
     public void A_link_to_a_moved_directory_and_the_empty_directories_of_a_kept_copy_stay()
     {
-        Write("aside/20250101T1200Z-unconfirmed/data/mail/cur/message", 1);
-        string empty = Directory.CreateDirectory($"{Folder}/20250101T1200Z-unconfirmed/data/mail/new").FullName;
-        string link = $"{Folder}/20250101T1201Z-unconfirmed";
-        File.CreateSymbolicLink(link, Directory.CreateDirectory(Path.Join(_home, "moved")).FullName);
+        Crash(1, "mail/cur/message");
+        Crash(2, "moved");
+        string empty = Directory.CreateDirectory($"{Folder}/20260131T1200Z-unconfirmed/data/mail/new").FullName;
+        string link = $"{Folder}/20260131T1200Z-2-unconfirmed";
+        Directory.Move(link, Path.Join(_home, "moved"));
+        File.CreateSymbolicLink(link, Path.Join(_home, "moved"));
 
-        _aside.EndPass();
+        new AsideFolder(_home, _clock, (message, _) => _log.Add(message)).EndPass();
 
         Assert.Equal((true, true), (Directory.Exists(empty), Directory.Exists(link)));
     }
@@ -123,29 +138,28 @@ public sealed class AsideFolderTests : IDisposable
     [Fact]
     public void The_notice_has_the_size_of_the_copies_that_are_left()
     {
-        foreach (string minute in (string[])["1200Z", "1201Z", "1201Z-2"])
+        for (int crash = 1; crash <= 3; crash++)
         {
-            Write($"aside/20250101T{minute}-unconfirmed/data/table", new string('x', 40_000));
+            Crash(new string('x', 40_000), "table");
         }
 
-        _aside.EndPass();
         string pruned = Assert.Single(_aside.Describe().Notes);
-        File.Delete(Path.Join(Folder, "20250101T1200Z-unconfirmed/data/table"));
+        File.Delete(Path.Join(Folder, "20260131T1200Z-unconfirmed/data/table"));
         _aside.Measure();
         string measured = Assert.Single(_aside.Describe().Notes);
         Directory.Delete(Folder, recursive: true);
 
-        Assert.Contains("20250101T1201Z-2-unconfirmed", pruned, StringComparison.Ordinal);
+        Assert.Contains("20260131T1200Z-3-unconfirmed", pruned, StringComparison.Ordinal);
         Assert.Contains("hold 80 KB", pruned, StringComparison.Ordinal);
         Assert.Contains("hold 40 KB", measured, StringComparison.Ordinal);
         Assert.Empty(_aside.Describe().Notes);
     }
 
-    private void Crash(int number, params string[] paths)
+    private void Crash(object contents, params string[] paths)
     {
         foreach (string path in paths)
         {
-            Write($"data/{path}", number);
+            Write($"data/{path}", contents);
             _aside.Add(_tree, TreePath.Of($"data/{path}"), isUnconfirmed: true);
         }
 
