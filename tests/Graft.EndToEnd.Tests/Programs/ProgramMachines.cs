@@ -82,17 +82,17 @@ internal sealed class ProgramMachines : IAsyncDisposable
     )
     {
         const int Unreachable = 3;
+        const int Standby = 6;
         for (int at = 0; ; at = (at + 1) % Count)
         {
-            // On other machines, graft exec only reports that it did nothing. A machine that just started may be
-            // unreachable.
+            // A machine that just started may be unreachable.
             GraftCommand ended = await GraftCommand.RunAsync(
                 "",
                 ["exec", "--data", "data", "--", .. command],
                 cancellation,
                 _all[at].Directory
             );
-            Assert.True(ended.Code is 0 or Unreachable, $"{ended.Out}{ended.Error}");
+            Assert.True(ended.Code is 0 or Unreachable or Standby, $"{ended.Out}{ended.Error}");
             if (ended.Out.Length > 0)
             {
                 return (_all[at], ended.Out);

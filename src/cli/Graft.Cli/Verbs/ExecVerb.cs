@@ -29,14 +29,14 @@ internal static class ExecVerb
             [
                 "Use graft exec for migrations, cron jobs and other commands that open the",
                 "application's databases. Graft replicates the transactions that your command",
-                "commits. If the application is running on another machine, graft exec skips your",
-                "command, prints a notice, and exits with code 0.",
+                "commits. If the application is running on another machine, graft exec doesn't",
+                "run your command, and exits with code 6.",
                 "If the application keeps failing, you can use graft exec on one machine of your",
                 "choice to repair the application. Your repair command then runs on the machine",
                 "where you entered it, and the application stays stopped until your command",
                 "exits. The -q option disables repairs: graft exec lets the application restart,",
-                "and skips your command on a standby machine. If you install the same cron job",
-                "on every machine, use graft exec -q in that job.",
+                "and on a standby machine, it skips your command and exits with code 0. If you",
+                "install the same cron job on every machine, use graft exec -q in that job.",
                 "Your command runs as the same operating system user as the application. Only",
                 "that user and root can use graft exec.",
             ],
@@ -80,9 +80,19 @@ internal static class ExecVerb
         {
             case ExecOutcome.Ended:
                 return reply.ExitCode;
-            case ExecOutcome.Elsewhere:
-                run.Inform($"command skipped: the application is running on {reply.Text}");
+            case ExecOutcome.Elsewhere when run.IsQuiet:
                 return 0;
+            case ExecOutcome.Elsewhere:
+                throw new FailureException(
+                    new Failure(FailureCode.Refused, "the command didn't run, because this machine is a standby")
+                    {
+                        Facts =
+                        [
+                            $"the application is running on {reply.Text}; run the command there",
+                            "in a job that runs on every machine, add -q to skip the standbys",
+                        ],
+                    }
+                );
             case ExecOutcome.NotStarted:
                 var failure = new Failure(FailureCode.Error, "the command failed to start") { Facts = [reply.Text] };
                 await (
