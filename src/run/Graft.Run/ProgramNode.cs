@@ -25,6 +25,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     private readonly ProgramOptions _options;
     private readonly PageStateMachine _machine;
     private readonly ProgramFiles _files;
+    private readonly StandbyDatabases _standby;
     private readonly ProgramHealth _health = new(TimeProvider.System);
     private readonly ProgramOutput _output = new();
     private readonly CancellationTokenSource _stop = new();
@@ -47,6 +48,12 @@ internal sealed class ProgramNode : IAsyncDisposable
         );
         _files.Locate = name => _directories?.LocateDatabase(name);
         _machine = new PageStateMachine(new PageOptions { Directory = PagesIn(options.Home) }, TimeProvider.System);
+        _standby = new StandbyDatabases(
+            _files,
+            _machine,
+            path => _directories?.HasMirroredDatabase(path) == true,
+            message => Log.Warns(logger, message)
+        );
     }
 
     internal GraftServer Server => _server ?? throw new InvalidOperationException("The server has not been started.");
@@ -187,28 +194,13 @@ internal sealed class ProgramNode : IAsyncDisposable
     {
         try
         {
-            Task finding = Task.Run(FindChangedFiles, CancellationToken.None);
             await RunProgramAsync();
-            await finding;
         }
 #pragma warning disable CA1031 // Any exception here terminates the process.
         catch (Exception unexpected)
 #pragma warning restore CA1031
         {
             _failed.TrySetResult(unexpected);
-        }
-    }
-
-    private void FindChangedFiles()
-    {
-        try
-        {
-            _files.FindChanged(_stop.Token);
-        }
-        catch (Exception failure)
-            when (failure is IOException or UnauthorizedAccessException or OperationCanceledException)
-        {
-            // This is only an early warning. The files are checked again before they are replaced.
         }
     }
 
@@ -221,7 +213,17 @@ internal sealed class ProgramNode : IAsyncDisposable
 
         _pages = pages;
         var machines = new ProgramMachines(Server.Node, pages, Server.Address, _options.Machines);
-        var placement = new ProgramPlacement(_options, Server.Node, pages, _files, _directories, machines, _logger);
+        var initial = new InitialDatabases(_options, _machine.Tree, _directories);
+        var placement = new ProgramPlacement(
+            _options,
+            Server.Node,
+            pages,
+            _files,
+            _directories,
+            initial,
+            machines,
+            _logger
+        );
         var runner = new ProgramRunner(_options, pages, _files, _directories, _health, _output, _logger)
         {
             Changed = () => _locator?.Refresh(),
@@ -230,6 +232,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         var host = new ProgramHost(Server.Node, pages, placement, runner, machines, _health, _logger)
         {
             Preparing = new TreeSwitch(Server.Node, pages, _machine, _logger).EnsureAsync,
+            StandingBy = cancellation => _standby.RunAsync(CatchUpAsync, cancellation),
         };
         Server.Node.DeclineLeadershipWhile(() => _health.Failures > 0);
         _host = host;
@@ -238,13 +241,26 @@ internal sealed class ProgramNode : IAsyncDisposable
         Task hosting = host.RunAsync(_stop.Token);
         Task mirroring = _directories?.MirrorAsync(CatchUpAsync, _stop.Token) ?? Task.CompletedTask;
 
-        // A failure of either one must be reported while the other is still running.
-        await await Task.WhenAny(hosting, mirroring);
-        await hosting;
-        await mirroring;
+        // A failure of one must be reported while the others are still running.
+        Task listing = ListInitialDatabasesAsync(initial);
+        await foreach (
+            Task ended in Task.WhenEach(hosting, mirroring, listing).WithCancellation(CancellationToken.None)
+        )
+        {
+            await ended;
+        }
 
         async ValueTask CatchUpAsync(CancellationToken cancellation) =>
             await pages.WaitAsync(ReadConsistency.Linearizable, cancellation: cancellation);
+    }
+
+    private async Task ListInitialDatabasesAsync(InitialDatabases initial)
+    {
+        await initial.RunAsync(_stop.Token);
+        if (_options.Adopts && !_stop.IsCancellationRequested)
+        {
+            Log.Tells(_logger, "The cluster has data now, which --adopt never replaces. Remove the option.");
+        }
     }
 
     // Failing to set up graft exec must not keep the application from running.
@@ -297,7 +313,15 @@ internal sealed class ProgramNode : IAsyncDisposable
         DirectoryStatus? directories = _directories?.Describe();
         FileWarnings findings = host.Runner.Findings;
         string missed = IsUp ? findings.RecentRefusal ?? MissedDatabase.Describe(findings, HasReplicatedDatabase) : "";
-        string[] notes = [_health.Note, aboutFiles, directories?.Notes ?? "", findings.ToString(), MissingPages];
+        string[] notes =
+        [
+            _health.Note,
+            _standby.Problem,
+            aboutFiles,
+            directories?.Notes ?? "",
+            findings.ToString(),
+            MissingPages,
+        ];
         return host.Placement.DescribeFiles(vitals) with
         {
             ProgramUnreplicatedFiles = unreplicated + (directories?.SetAside ?? 0),

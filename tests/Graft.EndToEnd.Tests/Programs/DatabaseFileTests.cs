@@ -23,6 +23,7 @@ public sealed class DatabaseFileTests : IAsyncDisposable
     private readonly CancellationTokenSource _bound = HangLimit.Start();
 
     private string[] _nodes = [];
+    private string[] _options = [];
 
     public async ValueTask DisposeAsync()
     {
@@ -66,6 +67,7 @@ public sealed class DatabaseFileTests : IAsyncDisposable
         await ExecuteAsync("a.db", "insert into t values(1)");
 
         await RestartAsync(0, "a.db", "unused.db");
+        await Poll.UntilAsync(() => HasTextFile(0), () => _machines[0].Said);
         while (!_machines[0].Said.Contains("The program is started", StringComparison.Ordinal))
         {
             await TypeAsync("leader", _nodes[0]);
@@ -73,6 +75,37 @@ public sealed class DatabaseFileTests : IAsyncDisposable
 
         Assert.Equal("[(1,)]", await ExecuteAsync("a.db", Count));
         Assert.Empty(Directory.GetFiles(_root, "a.db.*-*", SearchOption.AllDirectories));
+    }
+
+    [Fact]
+    public async Task Different_databases_wait_for_a_choice_and_standbys_reject_commands_and_queries()
+    {
+        Begin(machines: 3);
+        await RunWithoutGraftAsync(0, "a.db", "create table t(n)");
+        await RunWithoutGraftAsync(1, "a.db", "create table t as select 1");
+        await RestartAllAsync("a.db");
+        foreach (string verb in (string[])["status", "doctor"])
+        {
+            string shown = await Poll.UntilAsync(
+                () => TypeAsync(verb),
+                static text => text.Contains("different databases", StringComparison.Ordinal)
+            );
+            Assert.Contains($"{_nodes[1]} has a.db (", shown, StringComparison.Ordinal);
+            Assert.Contains($"{_nodes[2]} has no database", shown, StringComparison.Ordinal);
+            Assert.Contains("--adopt", shown, StringComparison.Ordinal);
+        }
+
+        _options = ["--adopt"];
+        await RestartAsync(1, "a.db");
+
+        Assert.Equal("[(1,)]", await ExecuteAsync("a.db", Count));
+        await Poll.UntilAsync(() => HasTextFile(0) && HasTextFile(2), () => _machines[0].Said);
+        Assert.Equal("[(0,)]", await RunWithoutGraftAsync(0, "a.db.before-graft", Count));
+        await Poll.UntilAsync(() => EchoAsync("--"), static ended => ended is { Code: 6, Out: "" });
+        await Poll.UntilAsync(() => EchoAsync("-q", "--"), static ended => ended is { Code: 0, Out: "", Error: "" });
+
+        Task<GraftCommand> EchoAsync(params string[] flags) =>
+            GraftCommand.RunAsync("", ["exec", "--data", "data", .. flags, "echo", "ran"], _bound.Token, FolderOf(2));
     }
 
     [Fact]
@@ -106,6 +139,10 @@ public sealed class DatabaseFileTests : IAsyncDisposable
 
     private string FolderOf(int machine) => Directory.CreateDirectory(Path.Join(_root, $"machine{machine}")).FullName;
 
+    // A database has at least 512 bytes.
+    private bool HasTextFile(int machine) =>
+        new FileInfo(Path.Join(FolderOf(machine), "a.db")) is { Exists: true, Length: > 0 and < 512 };
+
     private Task RestartAllAsync(params string[] databases) =>
         Task.WhenAll(Enumerable.Range(0, _nodes.Length).Select(machine => RestartAsync(machine, databases)));
 
@@ -125,6 +162,7 @@ public sealed class DatabaseFileTests : IAsyncDisposable
                 string.Join(',', _nodes),
                 "--data",
                 "data",
+                .. _options,
                 .. databases.SelectMany(static file => (string[])["--database", file]),
                 "--",
                 "sleep",
@@ -147,7 +185,7 @@ public sealed class DatabaseFileTests : IAsyncDisposable
         return string.Join(' ', ended.Out.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries));
     }
 
-    // Runs on the machine that runs the application. On the others, graft exec prints nothing.
+    // Runs on the machine that runs the application. On the others, graft exec fails without output.
     private async Task<string> ExecuteAsync(string file, string sql)
     {
         for (int machine = 0; ; machine = (machine + 1) % _nodes.Length)

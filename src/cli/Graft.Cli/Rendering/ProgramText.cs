@@ -30,6 +30,11 @@ internal static class ProgramText
             + (health.Fails(ApplicationRules.Moving) ? ", and is about to move to the leader" : "")
             + (verdict.Restarts > 0 ? $"   {Words.Count(verdict.Restarts, "restart")}" : "")
             + (verdict.State is ProgramState.Standby or ProgramState.Waiting ? $"; {Condition.SeeDoctor}" : "")
+            + (
+                verdict is { State: ProgramState.Waiting, Active.ProgramNotes: [_, ..] notes }
+                    ? $"\n{PlainText.Of(notes.Split('\n')[0])}"
+                    : ""
+            )
             + $"\n{string.Concat(health.Conditions.Select(ProblemOf))}"
             + (wasRestored ? $"files were deleted from outside and restored; {Condition.SeeDoctor}\n" : "");
     }

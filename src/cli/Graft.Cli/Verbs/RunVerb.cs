@@ -38,6 +38,13 @@ internal static class RunVerb
         HelpName = "file",
     };
 
+    private static readonly Option<bool> Adopt = new("--adopt")
+    {
+        Description =
+            "At the cluster's first start, use this machine's databases and files, even if other machines have "
+            + "different ones or haven't responded. Never replaces data that the cluster has",
+    };
+
     private static readonly Option<bool> KeepWal = new("--keep-wal")
     {
         Description =
@@ -146,7 +153,7 @@ internal static class RunVerb
                 "For step-by-step instructions, run graft help unchanged-program.",
             ],
         };
-        Option[] options = [Health, HealthGrace, StopSignal, StopTimeout, KeepWal, Trial, RunAs];
+        Option[] options = [Health, HealthGrace, StopSignal, StopTimeout, KeepWal, Adopt, Trial, RunAs];
         foreach (Option option in options.Concat(StartVerb.OptionsOfNodes))
         {
             verb.Options.Add(option);
@@ -239,6 +246,7 @@ internal static class RunVerb
             Roots = roots,
             Excludes = excludes,
             Databases = RunPaths.ReadDatabases(run.Typed.GetValue(Database) ?? [], roots, excludes),
+            Adopts = run.Typed.GetValue(Adopt),
             KeepsWal = run.Typed.GetValue(KeepWal),
             Doors =
             [

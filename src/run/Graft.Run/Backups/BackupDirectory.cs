@@ -124,6 +124,15 @@ internal sealed class BackupDirectory : IDisposable
             }
             else if (status.Kind == LocalKind.File)
             {
+                string local = Path.Join(_path, relative.ToString());
+                if (status.Size == StandbyFile.Text.Length && StandbyFile.IsAt(local))
+                {
+                    throw new IOException(
+                        $"{local} is the text file that replaces a database on a standby, so this directory "
+                            + "lacks that database. Restore a backup that graft backup has created."
+                    );
+                }
+
                 using SafeFileHandle file = Open(relative, Linux.DoNotWait);
                 yield return new TreeItem(path, TreeEntryKind.File, attributes, status.Size, (offset, destination) =>
                     RandomAccess.Read(file, destination, offset)

@@ -36,6 +36,7 @@ internal sealed class ProgramDirectories : IDisposable
     private volatile DirectoryRun? _run;
     private volatile bool _needsComparison = true;
     private volatile string _mirrorFailure = "";
+    private volatile TreePath[] _mirroredDatabases = [];
 
     /// <summary>Opens the directories, and creates missing ones. The data directory must be locked.</summary>
     /// <param name="roots">The directories.</param>
@@ -112,23 +113,36 @@ internal sealed class ProgramDirectories : IDisposable
     {
         try
         {
-            return TreeMirror.IsComplete(_context.Tree, TreePath.Of(root.Name)) || HasFiles(TreePath.Of(root.Name));
+            return TreeMirror.IsComplete(_context.Tree, TreePath.Of(root.Name))
+                || ListFiles(TreePath.Of(root.Name)).Any(file => !IsStandbyFile(file));
         }
         catch (IOException)
         {
             // Something unreadable is there, and the import will name it.
             return true;
         }
-
-        bool HasFiles(TreePath directory) =>
-            (_local.List(directory) ?? [])
-                .Select(name => directory.Child(name))
-                .Any(path =>
-                    _local.Stat(path).Kind is var kind
-                    && !_context.IsExcluded(path, kind == LocalKind.Directory)
-                    && (kind is LocalKind.File or LocalKind.Link || (kind == LocalKind.Directory && HasFiles(path)))
-                );
     }
+
+    /// <summary>Lists the files of a directory that are SQLite databases, and aren't excluded.</summary>
+    /// <param name="root">The directory.</param>
+    /// <param name="isNeeded">Returns false to end the listing early.</param>
+    /// <exception cref="IOException">Something could not be read.</exception>
+    internal IEnumerable<TreePath> ListSqliteFiles(ProgramRoot root, Func<bool> isNeeded)
+    {
+        const int PageBytesMin = 512;
+        byte[] header = new byte[FirstPage.Magic.Length];
+        foreach ((TreePath path, LocalStatus status) in ListFiles(TreePath.Of(root.Name)).TakeWhile(_ => isNeeded()))
+        {
+            using ILocalFile? file = status.Size % PageBytesMin == 0 ? _local.Open(path, isWritable: false) : null;
+            if (file?.Read(0, header) == header.Length && FirstPage.Magic.SequenceEqual(header))
+            {
+                yield return path;
+            }
+        }
+    }
+
+    /// <summary>Returns whether a path was a database when the mirror began its last complete pass.</summary>
+    internal bool HasMirroredDatabase(TreePath path) => _mirroredDatabases.Contains(path);
 
     /// <summary>
     /// Returns whether a directory that isn't replicated yet has a SQLite file among its topmost files.
@@ -259,6 +273,11 @@ internal sealed class ProgramDirectories : IDisposable
             SyncContext context = _context with { Roots = [.. added.Select(static root => TreePath.Of(root.Name))] };
             await DirectoryRun.RunIsolatedAsync(async () =>
             {
+                foreach ((TreePath path, _) in context.Roots.SelectMany(ListFiles).Where(IsStandbyFile))
+                {
+                    _local.Delete(path);
+                }
+
                 // The application may have used the databases of a dropped root without replication.
                 TreePath[] newer =
                 [
@@ -374,6 +393,36 @@ internal sealed class ProgramDirectories : IDisposable
     private void Report(string message, bool isWarning) =>
         (isWarning ? (Action<ILogger, string>)Log.Warns : Log.Tells)(_logger, message);
 
+    // Lists the files and links below a directory that aren't excluded.
+    private IEnumerable<(TreePath Path, LocalStatus Status)> ListFiles(TreePath top)
+    {
+        Stack<TreePath> directories = new([top]);
+        while (directories.TryPop(out TreePath directory))
+        {
+            foreach (byte[] name in _local.List(directory) ?? [])
+            {
+                TreePath path = directory.Child(name);
+                LocalStatus status = _local.Stat(path);
+                if (_context.IsExcluded(path, status.Kind == LocalKind.Directory))
+                {
+                    continue;
+                }
+
+                if (status.Kind == LocalKind.Directory)
+                {
+                    directories.Push(path);
+                }
+                else if (status.Kind is LocalKind.File or LocalKind.Link)
+                {
+                    yield return (path, status);
+                }
+            }
+        }
+    }
+
+    private bool IsStandbyFile((TreePath Path, LocalStatus Status) file) =>
+        file.Status.Size == StandbyFile.Text.Length && StandbyFile.IsAt(_local.Describe(file.Path));
+
     private void InterruptMirror()
     {
         lock (_gate)
@@ -467,7 +516,9 @@ internal sealed class ProgramDirectories : IDisposable
             }
 
             _needsComparison = true;
+            TreePath[] databases = [.. Tree.ListDatabases().Where(path => TreeMirror.IsComplete(Tree, path.Root))];
             RunMirror(_local.Reopen() || isFull, pass.Token);
+            _mirroredDatabases = databases;
             _needsComparison = false;
             return true;
         }

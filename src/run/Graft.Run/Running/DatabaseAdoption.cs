@@ -10,7 +10,9 @@ namespace Graft.Run;
 /// </remarks>
 internal static class DatabaseAdoption
 {
-    /// <summary>For a new cluster, chooses the first machine that has the file.</summary>
+    /// <summary>
+    /// For a new cluster, chooses a machine that has all databases of the others, or that the operator has chosen.
+    /// </summary>
     /// <param name="database">The name of the database.</param>
     /// <param name="machines">The machines, in the order of <c>-c</c>.</param>
     /// <param name="isDirectory">Whether the name is that of a replicated directory.</param>
@@ -22,27 +24,31 @@ internal static class DatabaseAdoption
         bool isDirectory = false
     )
     {
-        foreach (MachineFiles machine in machines)
+        MachineFiles[] candidates = [.. machines.Where(machine => machine.Adopts && machine.Has(database))];
+        if (candidates.Length == 0)
         {
-            if (!machine.HasResponded)
+            foreach (MachineFiles machine in machines.Where(static each => each.Vitals is not { IsWitness: true }))
             {
-                throw new IOException(
-                    $"Waiting for {machine.Address}, which may have the application's initial "
-                        + $"{Kind(isDirectory)} {database} "
-                        + "and has not responded. Start graft run on that machine too."
-                );
+                if (machine.HasResponded)
+                {
+                    RequireNamed(database, machine, isDirectory);
+                }
+                else if (!machines.Any(static each => each.Adopts))
+                {
+                    throw new IOException(
+                        $"Waiting for {machine.Address}, which may have the application's initial "
+                            + $"{Kind(isDirectory)} {database} and has not responded. Start graft run on that machine "
+                            + "too, or restart graft run with --adopt on the machine with the right data."
+                    );
+                }
             }
 
-            RequireNamed(database, machine, isDirectory);
-
-            // A package may have put a few files into the directory on every machine, so look for the one in use.
-            if (isDirectory ? machine.HasDatabaseIn(database) : machine.Has(database))
-            {
-                return machine;
-            }
+            candidates = [.. machines.Where(machine => machine.Has(database))];
         }
 
-        return machines.FirstOrDefault(machine => machine.Has(database));
+        return candidates.Length > 1
+            ? Compare(database, candidates, machines, isDirectory)
+            : candidates.FirstOrDefault();
     }
 
     /// <summary>
@@ -68,7 +74,14 @@ internal static class DatabaseAdoption
 
         MachineFiles? newest = machines
             .Where(machine => machine.Has(database))
-            .MaxBy(each => (each.LastRun, each.HasDatabaseIn(database)));
+            .MaxBy(each =>
+                (
+                    each.LastRun,
+                    each.Adopts,
+                    each.InventoryOf(database)?.Fingerprints?.Count,
+                    each.HasDatabaseIn(database)
+                )
+            );
         if (newest?.LastRun != lastRun && machines.FirstOrDefault(static each => !each.HasResponded) is { } silent)
         {
             throw new IOException(
@@ -110,6 +123,55 @@ internal static class DatabaseAdoption
     internal static string Option(bool isDirectory) => isDirectory ? "--files" : "--database";
 
     private static string Kind(bool isDirectory) => isDirectory ? "directory" : "database";
+
+    private static MachineFiles Compare(
+        string name,
+        MachineFiles[] candidates,
+        IReadOnlyList<MachineFiles> machines,
+        bool isDirectory
+    )
+    {
+        MachineFiles[] holders = Array.FindAll(candidates, each =>
+            !isDirectory || each.InventoryOf(name) is not { Fingerprints: [] }
+        );
+        if (holders.Length == 0)
+        {
+            // A package may have put a few files into the directory on every machine, so look for the one in use.
+            return Array.Find(candidates, static each => each.HasAnyDatabase) ?? candidates[0];
+        }
+
+        if (holders is [var only] && only.InventoryOf(name) is not null)
+        {
+            return only;
+        }
+
+        string contents = string.Join(
+            "; ",
+            machines.Where(static each => each.HasResponded).Select(each => $"{each.Address} has {Describe(each)}")
+        );
+        string remedy = candidates[0].Adopts
+            ? "Remove --adopt from all machines but the one with the right data, and restart them."
+            : "Restart graft run with --adopt on the machine with the right data.";
+        if (!Array.TrueForAll(holders, each => each.InventoryOf(name) is { Fingerprints: [_, ..] }))
+        {
+            throw new IOException(
+                $"Graft is comparing the machines' copies of {name}: {contents}. You needn't wait for that. {remedy}"
+            );
+        }
+
+        return Array.Find(holders, each =>
+            Array.TrueForAll(holders, other => each.InventoryOf(name)!.Includes(other.InventoryOf(name)!))
+        )
+            ?? throw new IOException(
+                $"The machines have different databases for {Option(isDirectory)} {name}: {contents}. {remedy} "
+                    + "The other machines' files will be moved aside, not deleted."
+            );
+
+        string Describe(MachineFiles machine) =>
+            !machine.Has(name)
+                ? "no database"
+                : machine.InventoryOf(name)?.Description ?? "files that it hasn't described yet";
+    }
 
     private static void RequireNamed(string database, MachineFiles machine, bool isDirectory)
     {

@@ -44,17 +44,6 @@ internal static class DatabaseOwnership
         return local;
     }
 
-    /// <summary>Creates missing directories for the database's owner, who needs to create sidecars there.</summary>
-    internal static void CreateDirectory(string path, FileOwnership? ownership)
-    {
-        if (!Directory.Exists(path))
-        {
-            CreateDirectory(Path.GetDirectoryName(path)!, ownership);
-            Directory.CreateDirectory(path);
-            SetOwner(path, ownership);
-        }
-    }
-
     internal static void Apply(string path, FileOwnership? ownership)
     {
         SetOwner(path, ownership);
@@ -64,7 +53,7 @@ internal static class DatabaseOwnership
         }
     }
 
-    private static FileOwnership? Examine(string path) =>
+    internal static FileOwnership? Examine(string path) =>
         Linux.TryExamine(Encoding.UTF8.GetBytes($"{path}\0"), isLink: false, out FileStatus status)
             ? status.Ownership
             : null;

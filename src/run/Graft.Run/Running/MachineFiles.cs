@@ -9,6 +9,19 @@ namespace Graft.Run;
 /// <param name="Vitals">The report, or null if the machine didn't respond.</param>
 internal sealed record MachineFiles(string Address, NodeId Node, NodeVitals? Vitals)
 {
+    private static readonly Fact Adopt = new("adopt");
+
+    /// <summary>Whether the machine's node was started with <c>--adopt</c>.</summary>
+    internal bool Adopts => Adopt.Text(Vitals) is not null;
+
+    /// <summary>Whether the machine has a named database, or a SQLite file in a new directory.</summary>
+    internal bool HasAnyDatabase =>
+        Vitals is { } vitals
+        && (
+            vitals.ProgramDatabases.Split('/').Any(static each => each.StartsWith('+'))
+            || vitals.ProgramRoots.Split('/').Any(static each => each.StartsWith('*'))
+        );
+
     /// <summary>Whether the machine has responded and is ready to run the application.</summary>
     internal bool HasResponded => Vitals?.HasProgramFile is not null;
 
@@ -31,6 +44,9 @@ internal sealed record MachineFiles(string Address, NodeId Node, NodeVitals? Vit
                 .Concat((withDatabase ?? []).Select(static name => '*' + name))
         );
 
+    /// <summary>Sets <see cref="Adopts"/> in a report.</summary>
+    internal static NodeVitals WithAdopt(NodeVitals vitals, bool adopts) => Adopt.Set(vitals, adopts ? "true" : null);
+
     /// <summary>Whether the machine's copy of a new directory contains a SQLite file.</summary>
     internal bool HasDatabaseIn(string directory) => Reports('*', directory);
 
@@ -41,6 +57,9 @@ internal sealed record MachineFiles(string Address, NodeId Node, NodeVitals? Vit
 
     /// <summary>Whether the machine has a non-empty file or directory with this name.</summary>
     internal bool Has(string database) => Reports('+', database);
+
+    /// <inheritdoc cref="DatabaseInventory.Read"/>
+    internal DatabaseInventory? InventoryOf(string name) => DatabaseInventory.Read(Vitals, name);
 
     private bool Reports(char state, string database) =>
         Vitals is { } vitals

@@ -10,5 +10,6 @@ internal sealed record ProgramDatabase(string Name, string Path)
     /// <summary>The full path with symbolic links resolved. SQLite creates the WAL next to this path.</summary>
     internal string RealPath => PhysicalPath.Resolve(Path);
 
-    internal bool Exists => new FileInfo(RealPath) is { Exists: true, Length: > 0 };
+    /// <summary>Whether the file exists, and is neither empty nor the <see cref="StandbyFile"/>.</summary>
+    internal bool Exists => new FileInfo(RealPath) is { Exists: true, Length: > 0 } && !StandbyFile.IsAt(RealPath);
 }

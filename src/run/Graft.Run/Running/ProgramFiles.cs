@@ -10,7 +10,7 @@ namespace Graft.Run;
 
 /// <summary>
 /// The database files that the application opens. Before each start, they are rebuilt from the replicated pages
-/// unless they already equal those.
+/// unless they already equal those. On a standby, they are replaced by the <see cref="StandbyFile"/>.
 /// </summary>
 /// <remarks>
 /// A file is replaced only if its contents were replicated. Any other file is adopted as the initial contents if the
@@ -20,6 +20,8 @@ internal sealed class ProgramFiles : IDisposable
 {
     // The maximum number of moved files to describe, because NodeVitals.ProgramNotes has a size limit.
     private const int AsideNotesMax = 4;
+
+    private const string DraftSuffix = ".graft-new";
 
     // Must be shorter than the delay that ReplicatedContent allows after an interrupted run.
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(10);
@@ -37,9 +39,10 @@ internal sealed class ProgramFiles : IDisposable
     // A file that lists the database files that were created on this machine or adopted from this machine.
     private readonly string _knownPath;
     private readonly string _lastRunPath;
+
+    // A file that lists the paths at which a StandbyFile was written since the last run.
+    private readonly string _standbyPath;
     private readonly Lock _gate = new();
-    private readonly List<ProgramDatabase> _changed = [];
-    private bool _hasMade;
 
     /// <param name="databases">The application's database files.</param>
     /// <param name="home">The node's data directory.</param>
@@ -50,6 +53,7 @@ internal sealed class ProgramFiles : IDisposable
         (_databases, _warn, _aside) = (databases, warn, new SetAsideFiles(home));
         _knownPath = Path.Join(home, "program-files");
         _lastRunPath = Path.Join(home, "program-run");
+        _standbyPath = Path.Join(home, "program-standby-files");
         (_recordsPath, _boot) = (Path.Join(home, "program-digests"), boot);
         _heartbeat = TimeProvider.System.CreateTimer(_ => Touch(), null, HeartbeatInterval, HeartbeatInterval);
     }
@@ -84,40 +88,61 @@ internal sealed class ProgramFiles : IDisposable
     internal (int Count, string Notes) DescribeUnreplicated()
     {
         SetAsideFile[] aside = _aside.Find();
-        lock (_gate)
-        {
-            string[] changed = [.. _changed.Where(static database => database.Exists).Select(DescribeChanged)];
-            return (
-                aside.Length + changed.Length,
-                string.Join('\n', changed.Concat(aside.TakeLast(AsideNotesMax).Select(SetAsideFiles.Describe)))
-            );
-        }
+        return (aside.Length, string.Join('\n', aside.TakeLast(AsideNotesMax).Select(SetAsideFiles.Describe)));
+    }
+
+    /// <summary>Whether SQLite could open or create a database at a path, instead of rejecting the text file.</summary>
+    internal static bool NeedsStandbyFile(ProgramDatabase database)
+    {
+        string path = database.RealPath;
+        return StandbyFile.IsAt(path) ? HasData(path) : Directory.Exists(Path.GetDirectoryName(path));
     }
 
     /// <summary>
-    /// Warns about files that changed while this node was stopped. Otherwise the changes would go unnoticed until the
-    /// application starts on this machine, which may be much later.
+    /// Puts the <see cref="StandbyFile"/> in the place of a database that the tree has. No run may be in progress.
     /// </summary>
-    internal void FindChanged(CancellationToken cancellation)
+    /// <remarks>
+    /// Nothing is deleted until all contents are known to be replicated. A crash can leave the main file without its
+    /// sidecars, and the next call then moves that file aside.
+    /// </remarks>
+    /// <exception cref="IOException">Another process is using the database, or a file can't be written.</exception>
+    internal void ReplaceWithStandbyFile(ProgramDatabase database, ITreeReader tree, CancellationToken cancellation)
     {
-        foreach (ProgramDatabase database in _databases)
+        string path = database.RealPath;
+        string draft = path + DraftSuffix;
+        using var old = new LockedDatabase(path);
+        try
         {
-            ReplicatedContent content = ContentOf(database);
-            string path = database.RealPath;
-            bool isChanged =
-                database.Exists
-                && content.HasRecord
-                && !content.Covers(path, ContentDigest.Compute(path, hashes: null, cancellation));
-            lock (_gate)
+            File.Delete(draft);
+            StandbyFile.Create(draft);
+            bool mustKeep =
+                HasData(path)
+                && (_aside.IsHalfMoved(path, SuffixOf(database)) || !IsReplicated(database, tree, cancellation));
+
+            // The text file keeps the database's owner, because the next rebuild takes the owner from it.
+            tree.TryFind(TreePath.Of(database.Name), out TreeEntry entry);
+            DatabaseOwnership.Apply(draft, DatabaseOwnership.Choose(path, entry.Attributes, !mustKeep));
+            if (!ReadStandbyPaths().Contains(path, StringComparer.Ordinal))
             {
-                // Once Make has been called, an apparent change may only mean that the file was replaced during the
-                // read.
-                if (isChanged && !_hasMade)
-                {
-                    _changed.Add(database);
-                    _warn(DescribeChanged(database));
-                }
+                File.AppendAllLines(_standbyPath, [path]);
             }
+
+            old.ThrowIfChanged();
+            if (mustKeep)
+            {
+                MoveAside(database);
+                SqliteFiles.Place(draft, path, replaces: false);
+                return;
+            }
+
+            // The sidecars go first, because SQLite would read their pages instead of the text.
+            SqliteFiles.DeleteSidecars(path);
+            File.Move(draft, path, overwrite: old.Exists);
+            old.Invalidate();
+        }
+        finally
+        {
+            File.Delete(draft);
         }
     }
 
@@ -135,12 +160,6 @@ internal sealed class ProgramFiles : IDisposable
         CancellationToken cancellation
     )
     {
-        lock (_gate)
-        {
-            _hasMade = true;
-            _changed.RemoveAll(databases.Contains);
-        }
-
         string[] replicated = [.. source.Databases.Select(static known => known.Name)];
         IEnumerable<ProgramDatabase> discovered = replicated
             .Except(_databases.Select(static database => database.Name), StringComparer.Ordinal)
@@ -162,6 +181,7 @@ internal sealed class ProgramFiles : IDisposable
                 continue;
             }
 
+            StandbyFile.TryDelete(database.RealPath);
             if (!database.Exists && HasData(database.RealPath))
             {
                 // SQLite would delete a WAL or journal that has no database.
@@ -171,6 +191,9 @@ internal sealed class ProgramFiles : IDisposable
             ContentOf(database).BeginEmpty();
         }
 
+        // The application may use a database that was replicated under earlier options.
+        Array.ForEach(ReadStandbyPaths(), static path => StandbyFile.TryDelete(path));
+        File.Delete(_standbyPath);
         return [.. rebuilt];
     }
 
@@ -185,6 +208,11 @@ internal sealed class ProgramFiles : IDisposable
                 && !_databases.Any(each => each.Name == Path.GetFileName(path))
             ),
         ];
+
+    /// <summary>Returns a database by its name in the tree, or null if this machine doesn't replicate it.</summary>
+    internal ProgramDatabase? Find(string name) =>
+        _databases.FirstOrDefault(database => database.Name == name)
+        ?? (Locate(name) is { } path ? new ProgramDatabase(name, path) : null);
 
     /// <summary>Returns the observer that must see every commit of a database.</summary>
     /// <exception cref="IOException">This machine doesn't replicate the database.</exception>
@@ -207,13 +235,21 @@ internal sealed class ProgramFiles : IDisposable
     /// <returns>False if the files must be kept, or were never a database.</returns>
     internal bool TryDeleteReplicated(string name, CancellationToken cancellation)
     {
-        if (Find(name) is not { } database || !File.Exists(RecordPathOf(name)))
+        if (Find(name) is not { } database)
         {
             return false;
         }
 
         string path = database.RealPath;
-        if (!ContentOf(database).Covers(path, ContentDigest.Compute(path, hashes: null, cancellation)))
+        if (StandbyFile.TryDelete(path))
+        {
+            return true;
+        }
+
+        if (
+            !File.Exists(RecordPathOf(name))
+            || !ContentOf(database).Covers(path, ContentDigest.Compute(path, hashes: null, cancellation))
+        )
         {
             return false;
         }
@@ -280,7 +316,9 @@ internal sealed class ProgramFiles : IDisposable
     }
 
     private static bool HasData(string path) =>
-        Array.Exists(["", "-wal", "-journal"], suffix => new FileInfo(path + suffix) is { Exists: true, Length: > 0 });
+        Array.Exists([path, path + "-wal", path + "-journal"], static file =>
+            new FileInfo(file) is { Exists: true, Length: > 0 } && !StandbyFile.IsAt(file)
+        );
 
     // Returns whether the main file can be used as it is. It must not share its contents with a hard-linked backup, and
     // this process must be allowed to change its mode. A WAL or its index may belong to an outside connection, which
@@ -300,20 +338,19 @@ internal sealed class ProgramFiles : IDisposable
             && checksum == pages.Checksum;
     }
 
-    private static string DescribeChanged(ProgramDatabase database) =>
-        $"{database.RealPath} was modified outside of Graft, and the cluster doesn't have these changes. "
-        + "The file will be moved aside when the application starts on this machine."
-        + (
-            SetAsideFiles.IsEmpty(database.RealPath)
-                ? ""
-                : " To replace the cluster's database with this file, copy it with any -wal or -journal file to the "
-                    + "machine that runs the application, and run this command there: "
-                    + SetAsideFiles.RestoreCommand(database.Path, "COPY")
-        );
+    private string[] ReadStandbyPaths() => File.Exists(_standbyPath) ? File.ReadAllLines(_standbyPath) : [];
 
-    private ProgramDatabase? Find(string name) =>
-        _databases.FirstOrDefault(database => database.Name == name)
-        ?? (Locate(name) is { } path ? new ProgramDatabase(name, path) : null);
+    private bool IsReplicated(ProgramDatabase database, ITreeReader tree, CancellationToken cancellation)
+    {
+        ulong? digest = ContentDigest.Compute(database.RealPath, hashes: null, cancellation);
+        if (ContentOf(database).Covers(database.RealPath, digest))
+        {
+            return true;
+        }
+
+        using ITreeContent? replica = digest is null ? null : tree.Open(TreePath.Of(database.Name));
+        return replica is { Pages: not null } && digest == ContentDigest.Compute(replica, cancellation);
+    }
 
     private ReplicatedContent ContentOf(ProgramDatabase database) =>
         _contents
@@ -380,6 +417,11 @@ internal sealed class ProgramFiles : IDisposable
         bool mustKeep = HasData(path) && (isHalfMoved || !content.Covers(path, old));
         source.Tree.TryFind(TreePath.Of(database.Name), out TreeEntry entry);
         FileOwnership? ownership = DatabaseOwnership.Choose(path, entry.Attributes, isLocalFileTrusted: !mustKeep);
+        if (DatabaseDirectory.Prepare(Path.GetDirectoryName(path)!, entry.Attributes, ownership) is { } change)
+        {
+            _warn(change);
+        }
+
         if (old is { } digest && !mustKeep && IsCurrent(database, source, checksum))
         {
             SqliteFiles.DeleteSidecars(path);
@@ -390,7 +432,6 @@ internal sealed class ProgramFiles : IDisposable
             return;
         }
 
-        DatabaseOwnership.CreateDirectory(Path.GetDirectoryName(path)!, ownership);
         if (!mustKeep)
         {
             // Delete the old file first, so that the disk doesn't need space for both files.
@@ -399,7 +440,7 @@ internal sealed class ProgramFiles : IDisposable
 
         // Build the file under a temporary name. Otherwise a crash could leave an incomplete database that the next
         // start would have to preserve.
-        string fresh = path + ".graft-new";
+        string fresh = path + DraftSuffix;
         try
         {
             source.MakeFile(database.Name, fresh, cancellation);
@@ -421,8 +462,11 @@ internal sealed class ProgramFiles : IDisposable
         }
     }
 
-    private void MoveAside(ProgramDatabase database) =>
+    private void MoveAside(ProgramDatabase database)
+    {
+        StandbyFile.TryDelete(database.RealPath);
         _warn(SetAsideFiles.Describe(_aside.Move(database.RealPath, SuffixOf(database))));
+    }
 
     private string SuffixOf(ProgramDatabase database) =>
         IsKnown(database) ? SetAsideFiles.NotReplicated : SetAsideFiles.BeforeGraft;

@@ -46,6 +46,9 @@ internal sealed class ProgramHost(
     /// <summary>Called each time this node becomes the leader, before it starts any run. Throws to wait.</summary>
     internal required Func<CancellationToken, Task> Preparing { get; init; }
 
+    /// <summary>Runs while this node waits to become the leader, and never during a run. Exits when canceled.</summary>
+    internal required Func<CancellationToken, Task> StandingBy { get; init; }
+
     /// <summary>Runs the application whenever this node is the leader, until stopped.</summary>
     /// <param name="stop">Stops the application and this loop.</param>
     internal async Task RunAsync(CancellationToken stop)
@@ -117,7 +120,7 @@ internal sealed class ProgramHost(
     {
         try
         {
-            CancellationToken leading = await pages.LeadAsync(stop);
+            CancellationToken leading = await StandByAsync(stop);
             health.SetLeader(true);
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(leading, stop);
             Task members = node.Members.FollowAsync(pages.Id, ended.Token);
@@ -152,6 +155,22 @@ internal sealed class ProgramHost(
         }
 
         return true;
+    }
+
+    // Returns a token that is canceled when this node loses the leadership again.
+    private async Task<CancellationToken> StandByAsync(CancellationToken stop)
+    {
+        using var elected = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Task standingBy = StandingBy(elected.Token);
+        try
+        {
+            return await pages.LeadAsync(stop);
+        }
+        finally
+        {
+            await elected.CancelAsync();
+            await standingBy;
+        }
     }
 
     private async Task LeadAsync(CancellationToken leading, CancellationToken stop)

@@ -17,6 +17,9 @@ internal sealed record ProgramOptions
     /// <summary>Whether a database's WAL stays open between the application's connections.</summary>
     internal bool KeepsWal { get; init; }
 
+    /// <summary>Whether the operator has chosen this machine's files as the data of a new cluster.</summary>
+    internal bool Adopts { get; init; }
+
     /// <summary>The replicated directories.</summary>
     internal IReadOnlyList<ProgramRoot> Roots { get; init; } = [];
 

@@ -11,6 +11,7 @@ namespace Graft.Run;
 /// <param name="pages">The page group.</param>
 /// <param name="files">The application's files on this machine.</param>
 /// <param name="directories">The replicated directories on this machine, or null if there are none.</param>
+/// <param name="initial">This machine's databases at the first start.</param>
 /// <param name="machines">Queries the other machines about their files.</param>
 /// <param name="logger">The node's logger.</param>
 internal sealed class ProgramPlacement(
@@ -19,10 +20,14 @@ internal sealed class ProgramPlacement(
     GraftGroup pages,
     ProgramFiles files,
     ProgramDirectories? directories,
+    InitialDatabases initial,
     ProgramMachines machines,
     ILogger logger
 )
 {
+    private static readonly TimeSpan InventoryWaitMax = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly GraftGroup _main = node.Group();
 
     // A database inside a replicated directory is adopted with that directory.
@@ -71,7 +76,7 @@ internal sealed class ProgramPlacement(
 
     /// <summary>Adds this machine's databases and directories to a report.</summary>
     internal NodeVitals DescribeFiles(NodeVitals vitals) =>
-        vitals with
+        MachineFiles.WithAdopt(initial.AddTo(vitals), options.Adopts) with
         {
             Program = options.Name,
             HasProgramFile = true,
@@ -110,15 +115,10 @@ internal sealed class ProgramPlacement(
         string[] added = [.. named.Except(replicated, StringComparer.Ordinal)];
         string[] unnamed = [.. replicated.Except(named, StringComparer.Ordinal)];
         bool isFirstStart = replica.Tree.EntryCount == 0;
-        if (isFirstStart)
-        {
-            await PageMembers.UntilJoinedAsync(pages, options.Machines.Count, cancellation);
-        }
-
         MachineFiles[] all =
-            added.Length + unnamed.Length == 0
-                ? []
-                : await machines.AskAsync(DescribeFiles(new NodeVitals()), isFirstStart, cancellation);
+            isFirstStart ? await AskAtFirstStartAsync(named, cancellation)
+            : added.Length + unnamed.Length == 0 ? []
+            : await machines.AskAsync(DescribeFiles(new NodeVitals()), isFirstStart: false, cancellation);
         if (
             !isFirstStart
             && DatabaseAdoption.FindUnchanged([.. added.Where(IsDirectory)], replicated, all) is { } unchanged
@@ -170,6 +170,30 @@ internal sealed class ProgramPlacement(
         return (next?.Node, toAdopt);
     }
 
+    // Small databases are hashed within moments, which isn't worth a warning that the application is waiting.
+    private async Task<MachineFiles[]> AskAtFirstStartAsync(string[] names, CancellationToken cancellation)
+    {
+        await PageMembers.UntilJoinedAsync(pages, options.Machines.Count, cancellation);
+        long began = TimeProvider.System.GetTimestamp();
+        while (true)
+        {
+            MachineFiles[] all = await machines.AskAsync(
+                DescribeFiles(new NodeVitals()),
+                isFirstStart: true,
+                cancellation
+            );
+            if (Array.TrueForAll(all, IsHashed) || TimeProvider.System.GetElapsedTime(began) > InventoryWaitMax)
+            {
+                return all;
+            }
+
+            await Task.Delay(PollInterval, cancellation);
+        }
+
+        bool IsHashed(MachineFiles machine) =>
+            names.Where(machine.Has).All(name => machine.InventoryOf(name) is { Fingerprints: not null });
+    }
+
     // Finds a machine that is configured with a replicated database or directory that this machine's options omit.
     // The application would start without that data here. If no machine is configured with it anymore, the operator
     // removed it on purpose.
@@ -214,10 +238,10 @@ internal sealed class ProgramPlacement(
                 continue;
             }
 
-            Log.Warns(
+            Log.Tells(
                 logger,
-                $"{other.Address} also has a file named {name}, which will not be used. If the contents differ, that "
-                    + "file will be moved aside when the application starts on that machine."
+                $"{other.Address} also has a file named {name}, which will not be used. If it differs from the "
+                    + "cluster's database, it will be moved aside there."
             );
         }
     }

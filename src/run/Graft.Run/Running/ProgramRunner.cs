@@ -147,45 +147,19 @@ internal sealed class ProgramRunner(
     /// <exception cref="IOException">The files could not be replicated.</exception>
     internal async Task AdoptAsync(string[] names, CancellationToken leading, CancellationToken stop)
     {
-        ProgramRoot[] roots = [.. options.Roots.Where(root => names.Contains(root.Name, StringComparer.Ordinal))];
-        if (roots.Length > 0)
+        bool hasRun = files.LastRun != 0;
+        try
         {
-            using var linked = CancellationTokenSource.CreateLinkedTokenSource(leading, stop);
-            await RunWithoutFilesAsync((run, cancellation) => ImportAsync(run, roots, cancellation), linked.Token);
+            await ReplicateAsync(names, leading, stop);
         }
-
-        ProgramDatabase[] databases =
-        [
-            .. options.Databases.Where(each => names.Contains(each.Name, StringComparer.Ordinal)),
-        ];
-        if (databases.Length == 0)
+        finally
         {
-            return;
+            // At the first start, providing one file must not make this machine's other files count as the newest.
+            if (!hasRun)
+            {
+                files.LastRun = 0;
+            }
         }
-
-        await SuperviseAsync(
-            options with
-            {
-                Databases = databases,
-                Roots = [],
-                Command = [],
-            },
-            async (_, program) =>
-            {
-                // The supervisor sends all pages before it reports the start.
-                using var finished = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                Task<int?> running = program.RunAsync(leading, finished.Token);
-                await Task.WhenAny(program.Started, running);
-                await finished.CancelAsync();
-                await running;
-                if (program.Failure is { } failure)
-                {
-                    throw new IOException(failure);
-                }
-            },
-            leading,
-            stop
-        );
     }
 
     /// <summary>
@@ -242,6 +216,49 @@ internal sealed class ProgramRunner(
     {
         using var timeout = new CancellationTokenSource(EndRunTimeout);
         await run.EndAsync(timeout.Token);
+    }
+
+    private async Task ReplicateAsync(string[] names, CancellationToken leading, CancellationToken stop)
+    {
+        ProgramRoot[] roots = [.. options.Roots.Where(root => names.Contains(root.Name, StringComparer.Ordinal))];
+        if (roots.Length > 0)
+        {
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(leading, stop);
+            await RunWithoutFilesAsync((run, cancellation) => ImportAsync(run, roots, cancellation), linked.Token);
+        }
+
+        ProgramDatabase[] databases =
+        [
+            .. options.Databases.Where(each => names.Contains(each.Name, StringComparer.Ordinal)),
+        ];
+        if (databases.Length == 0)
+        {
+            return;
+        }
+
+        await SuperviseAsync(
+            options with
+            {
+                Databases = databases,
+                Roots = [],
+                Command = [],
+            },
+            async (_, program) =>
+            {
+                // The supervisor sends all pages before it reports the start.
+                using var finished = CancellationTokenSource.CreateLinkedTokenSource(stop);
+                Task<int?> running = program.RunAsync(leading, finished.Token);
+                await Task.WhenAny(program.Started, running);
+                await finished.CancelAsync();
+                await running;
+                if (program.Failure is { } failure)
+                {
+                    throw new IOException(failure);
+                }
+            },
+            leading,
+            stop
+        );
     }
 
     // A run in which the application doesn't start leaves this machine's files the newest, if they were before.
@@ -346,7 +363,18 @@ internal sealed class ProgramRunner(
                 root => program.Foreign(directories!.Locate(root), "The path no longer leads to the same directory."),
                 program.Fail
             );
-            await serve(run, program);
+            using var ended = new CancellationTokenSource();
+            Task modes = DatabaseDirectory.TrackAsync(run, databases.Machine.Tree, runOptions.Databases, ended.Token);
+            try
+            {
+                await serve(run, program);
+            }
+            finally
+            {
+                await ended.CancelAsync();
+                await modes;
+            }
+
             (mayHaveProcesses, mayFlush) = (false, !program.HasForeignFile);
         }
         finally

@@ -34,9 +34,6 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
     private ulong _current;
     private ulong _previous;
 
-    /// <summary>Whether there is a record. Version 0.2.0 wrote none.</summary>
-    internal bool HasRecord => File.Exists(recordPath);
-
     /// <summary>
     /// Whether the supervisor found that the file was replaced. Only its digest can then show that it is replicated.
     /// </summary>
@@ -44,6 +41,9 @@ internal sealed class ReplicatedContent(string recordPath, MachineBoot boot) : I
 
     /// <summary>Called after the first commit of each run.</summary>
     internal Action? Replicated { get; init; }
+
+    // Version 0.2.0 wrote no record.
+    private bool HasRecord => File.Exists(recordPath);
 
     public void Dispose()
     {

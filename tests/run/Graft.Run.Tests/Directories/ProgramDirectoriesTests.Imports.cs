@@ -24,6 +24,21 @@ public sealed partial class ProgramDirectoriesTests
     }
 
     [Fact]
+    public async Task The_text_file_of_a_standby_is_neither_imported_nor_restored()
+    {
+        _first.Write("db/app.db", StandbyFile.Text.ToArray());
+        using var backup = new BackupDirectory(_first.Root.Path);
+        Assert.False(_first.Directories.HasContents(_first.Root));
+        Assert.Throws<IOException>(() => backup.Read(default).ToList());
+        _first.Write("notes", [.. StandbyFile.Text, .. "and more"u8]);
+
+        await _first.StartAsync();
+
+        Assert.Equal((null, false), (ReadTree("db/app.db"), File.Exists(_first["db/app.db"])));
+        Assert.NotNull(ReadTree("notes"));
+    }
+
+    [Fact]
     public async Task Nothing_is_imported_while_a_connection_has_a_wal_open()
     {
         _first.Write("db/app.db", SqliteFile);

@@ -29,13 +29,13 @@ public sealed class DatabaseAdoptionTests
     }
 
     [Fact]
-    public void At_the_first_start_each_database_comes_from_the_first_machine_that_has_it()
+    public void At_the_first_start_each_database_comes_from_the_machine_that_has_it()
     {
-        MachineFiles[] machines = Read("+a.db/-b.db/-c.db", "+a.db/+b.db/-c.db", "?");
+        MachineFiles[] machines = Read("+a.db/-b.db/-c.db", "-a.db/+b.db/-c.db", "-a.db/-b.db/-c.db");
 
         Assert.Equal("m1", DatabaseAdoption.ChooseAtFirstStart("a.db", machines)?.Address);
         Assert.Equal("m2", DatabaseAdoption.ChooseAtFirstStart("b.db", machines)?.Address);
-        Assert.Throws<IOException>(() => DatabaseAdoption.ChooseAtFirstStart("c.db", machines));
+        Assert.Null(DatabaseAdoption.ChooseAtFirstStart("c.db", machines));
     }
 
     [Fact]
@@ -47,7 +47,8 @@ public sealed class DatabaseAdoptionTests
             DatabaseAdoption.ChooseLater("site", machines, lastRun: 0, isDirectory: true)
         );
 
-        Assert.Equal("m2", DatabaseAdoption.ChooseAtFirstStart("site", machines, isDirectory: true)?.Address);
+        Assert.Equal("m2", DatabaseAdoption.ChooseLater("site", machines[..2], 0, isDirectory: true)?.Address);
+        Assert.Throws<IOException>(() => DatabaseAdoption.ChooseAtFirstStart("site", machines, isDirectory: true));
         Assert.EndsWith(
             "Restart graft run on that machine with --files for site.",
             waits.Message,

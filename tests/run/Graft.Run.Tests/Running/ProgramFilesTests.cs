@@ -8,7 +8,7 @@ using Graft.Testing;
 namespace Graft.Run.Tests;
 
 /// <summary>Tests how existing files on a machine are handled when the application starts there.</summary>
-public sealed class ProgramFilesTests : IAsyncLifetime
+public sealed partial class ProgramFilesTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("graft-files-");
     private readonly List<string> _told = [];
@@ -136,8 +136,6 @@ public sealed class ProgramFilesTests : IAsyncLifetime
         WriteBytes(FilePath, changed);
 
         ProgramFiles files = Open();
-        files.FindChanged(TestContext.Current.CancellationToken);
-        Assert.Contains("was modified outside of Graft", files.DescribeUnreplicated().Notes, StringComparison.Ordinal);
         Make(files);
 
         Assert.Equal(replicated, ReadBytes(FilePath));

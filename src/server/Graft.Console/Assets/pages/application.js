@@ -41,6 +41,7 @@ export function summary({ name, nodes, restoring }) {
   /** @param {string} state */
   const find = state => nodes.find(machine => machine.state === state);
   const [up, maintenance, starting, failing] = ['up', 'maintenance', 'starting', 'failing'].map(find);
+  const waiting = find('waiting');
   return up
     ? ['ok', `${name} is running on ${nameOf(up)}.`]
     : maintenance
@@ -51,7 +52,9 @@ export function summary({ name, nodes, restoring }) {
           ? ['warning', `${name} is starting on ${nameOf(starting)}.`]
           : failing
             ? ['error', `${name} is failing on ${nameOf(failing)}. ${failing.last_failure ?? ''}`.trim()]
-            : ['error', `${name} is not running on any reachable machine.`];
+            : waiting
+              ? ['error', `${name} can't start yet on ${nameOf(waiting)}. The reason is below.`]
+              : ['error', `${name} is not running on any reachable machine.`];
 }
 
 /** @type {import('../core/page.js').Create} */
