@@ -44,6 +44,14 @@ internal sealed class CallRefusals(CallListener listener, NodeSocket node)
             "Stop graft run on this machine to make the change."
         );
 
+    /// <summary>Fails a commit with <c>disk I/O error</c>. The node reports the reason.</summary>
+    internal void RefuseCommit(in Notification call, string reason)
+    {
+        Count++;
+        node.SendFound(Finding.Refusal, reason);
+        listener.Finish(call.Id, Linux.InputOutput);
+    }
+
     /// <summary>Fails a call that may refer to a database, of a process that the supervisor can't inspect.</summary>
     internal void RefuseHidden(in Notification call, int error)
     {

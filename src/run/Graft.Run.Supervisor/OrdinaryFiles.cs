@@ -11,22 +11,22 @@ namespace Graft.Run.Supervisor;
 /// <param name="tracker">Null without replicated directories.</param>
 internal sealed class OrdinaryFiles(RunRoots roots, NodeSocket node, WriteTracker? tracker)
 {
-    private readonly UnreplicatedWrites _unreplicated = new(roots, node.SendFound);
+    private readonly UnreplicatedWrites _unreplicated = new(roots, path => node.SendFound(Finding.OtherFolder, path));
     private readonly CallerStatus _caller = new();
     private readonly byte[] _treePath = new byte[2 * CallerPath.LengthMax];
 
     /// <summary>Records an open that writes to or creates a regular file.</summary>
-    internal void OnOpen(CallerPath path, in OpenArguments open)
+    internal void OnOpen(CallerPath path)
     {
         // The application has inherited /dev/stdout, or has opened such a file before.
         if (!path.IsDescriptor)
         {
-            _unreplicated.Add(path.Real, path.Status.Kind == FileKind.Regular, open.IsLikeSqlite);
+            _unreplicated.Add(path.Real, path.Status.Kind == FileKind.Regular);
         }
     }
 
     /// <summary>Records that a call truncates a file, or gives a file this name.</summary>
-    internal void OnWrite(CallerPath path) => _unreplicated.Add(path.Real, exists: false, isLikeSqlite: false);
+    internal void OnWrite(CallerPath path) => _unreplicated.Add(path.Real, exists: false);
 
     /// <summary>Records that a path is the source or the target of a new hard link to a file.</summary>
     internal void OnLink(CallerPath path, in FileStatus file)

@@ -8,6 +8,7 @@ namespace Graft.Run.Supervisor;
 /// <param name="roots">The replicated directories.</param>
 /// <param name="files">Is notified of the calls on other files.</param>
 /// <param name="refusals">Fails unsupported calls.</param>
+/// <param name="superJournals">Refuses commits across databases.</param>
 /// <param name="tracker">Follows the changes to other files, if there are replicated directories.</param>
 internal sealed class PathCalls(
     CallListener listener,
@@ -15,6 +16,7 @@ internal sealed class PathCalls(
     RunRoots roots,
     OrdinaryFiles files,
     CallRefusals refusals,
+    SuperJournals superJournals,
     WriteTracker? tracker
 )
 {
@@ -75,7 +77,7 @@ internal sealed class PathCalls(
 
         if (exists ? writes : creates)
         {
-            files.OnOpen(_path, open);
+            files.OnOpen(_path);
             if (tracker?.TryOpen(call, _path, open) == true)
             {
                 return;
@@ -129,7 +131,12 @@ internal sealed class PathCalls(
         {
             databases.Handle(database, new HeldCall(call.Id, call.Process, FileOperation.Unlink, role));
         }
-        else if (!TryDelayForRename(call, _path) && MayReplace(call, _path) && TryRelease(call, _path))
+        else if (
+            !superJournals.TryRefuseDeletion(call, _path)
+            && !TryDelayForRename(call, _path)
+            && MayReplace(call, _path)
+            && TryRelease(call, _path)
+        )
         {
             files.OnDelete(call.Process, _path);
             tracker?.OnReplace(_path);

@@ -18,6 +18,7 @@ internal sealed unsafe class ProcessCalls(CallListener listener, RunProcesses pr
     /// <summary>Traces a process that the supervisor has spawned, before the process executes its program.</summary>
     internal void Execute(in Notification call)
     {
+        processes.MarkIfCommand(call.Process);
         int error = IsTracing ? processes.Trace(call.Process) : 0;
         if (listener.Continue(call.Id) && (error != 0 || !IsTracing))
         {

@@ -19,6 +19,8 @@ internal sealed class ProgramCalls
     private readonly CallRefusals _refusals;
     private readonly PathCalls _paths;
     private readonly ProcessCalls _processes;
+    private readonly UncoveredDatabases _uncovered;
+    private readonly SuperJournals _superJournals;
     private readonly WriteTracker? _tracker;
 
     // The threads whose last call was the first fsync of a WAL or journal, with the database's path.
@@ -41,7 +43,9 @@ internal sealed class ProgramCalls
         _databases = databases;
         _refusals = refusals;
         var files = new OrdinaryFiles(roots, node, tracker);
-        _paths = new PathCalls(listener, databases, roots, files, refusals, tracker);
+        _uncovered = new UncoveredDatabases(roots, refusals);
+        _superJournals = new SuperJournals(databases, refusals);
+        _paths = new PathCalls(listener, databases, roots, files, refusals, _superJournals, tracker);
         _processes = new ProcessCalls(listener, processes, refusals);
     }
 
@@ -237,7 +241,10 @@ internal sealed class ProgramCalls
             return;
         }
 
-        Sync(call);
+        if (!_superJournals.TryRefuseSync(call, file))
+        {
+            Sync(call);
+        }
     }
 
     private void Sync(in Notification call)
@@ -354,7 +361,7 @@ internal sealed class ProgramCalls
         {
             _refusals.RefuseHidden(call, Linux.InputOutput);
         }
-        else
+        else if (!_uncovered.TryRefuse(call, file))
         {
             _listener.Continue(call.Id);
         }

@@ -312,7 +312,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         (int unreplicated, string aboutFiles) = _files.DescribeUnreplicated();
         DirectoryStatus? directories = _directories?.Describe();
         FileWarnings findings = host.Runner.Findings;
-        string missed = IsUp ? findings.RecentRefusal ?? MissedDatabase.Describe(findings, HasReplicatedDatabase) : "";
+        string refusal = IsUp ? findings.RecentRefusal ?? "" : "";
         string[] notes =
         [
             _health.Note,
@@ -326,15 +326,10 @@ internal sealed class ProgramNode : IAsyncDisposable
         {
             ProgramUnreplicatedFiles = unreplicated + (directories?.SetAside ?? 0),
             ProgramPendingBytes = directories?.PendingBytes,
-            ProgramFileProblem = directories?.Problem is { Length: > 0 } problem ? problem : missed,
+            ProgramFileProblem = directories?.Problem is { Length: > 0 } problem ? problem : refusal,
             ProgramNotes = string.Join('\n', notes.Where(static note => note.Length > 0)),
         };
     }
-
-    private bool HasReplicatedDatabase() =>
-        _machine
-            .Tree.ListDatabases()
-            .Any(path => !path.IsRoot || !DatabasePlaceholder.IsAt(_machine.Tree, path.ToString()));
 
     // Only the page group's leader reports members that lack the pages, so that the warning isn't repeated for every
     // node.

@@ -31,6 +31,17 @@ public sealed class UpgradeStepsTests
             "n2 is archiving"
         ),
         ["Name the S3 endpoint"] = (Of(Server with { Archive = "s3://acme/graft" }), "S3"),
+        ["Name or exclude every database"] = (
+            Of(
+                Server with
+                {
+                    ProgramNotes =
+                        "Not traced.\nThe application opened the SQLite database /srv/jobs.db, which is not "
+                        + "replicated. To replicate it, add --database /srv/jobs.db on all machines.",
+                }
+            ),
+            "uses /srv/jobs.db without"
+        ),
         ["HTTP and gRPC clients"] = (Of(Server) with { Routes = ["/db/query"] }, "used /db/query"),
         ["Choose optimistic transactions"] = (Of(Server) with { Routes = ["/api/v1/transactions"] }, "transactions"),
         ["Python driver"] = (Of(Server) with { Routes = ["/v3-graft/pipeline"] }, "/v3-graft"),

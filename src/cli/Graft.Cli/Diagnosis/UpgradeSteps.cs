@@ -90,6 +90,15 @@ internal static class UpgradeSteps
                     : null
         ),
         new(
+            "Name or exclude every database",
+            "upgraded nodes refuse commits to such a database, except in a temporary or cache directory. On all "
+                + "machines, add --database PATH, or --exclude 'PATH*' if a failover may discard the database",
+            static seen =>
+                ListUncovered(seen) is [_, ..] paths
+                    ? $"the application uses {string.Join(", ", paths)} without replication"
+                    : null
+        ),
+        new(
             "HTTP and gRPC clients",
             "the defaults for errors, query options, values and reads have changed. Test those clients",
             static seen => Using(seen, "/db/execute", "/db/query", "/db/request", "/graft.v1.")
@@ -142,6 +151,18 @@ internal static class UpgradeSteps
 
     private static bool HasKey(NodeVitals vitals) =>
         ArchiveEncryptionRules.Mode.Text(vitals) == ArchiveEncryptionRules.On;
+
+    // The previous release names these databases only in the text of its notices.
+    private static string[] ListUncovered(UpgradeEvidence seen)
+    {
+        const string Prefix = "The application opened the SQLite database ";
+        IEnumerable<string> paths =
+            from member in seen.Older
+            from note in member.Vitals.ProgramNotes.Split('\n')
+            where note.StartsWith(Prefix, StringComparison.Ordinal)
+            select note[Prefix.Length..].Split(", which is not replicated")[0];
+        return [.. paths.Distinct(StringComparer.Ordinal)];
+    }
 
     private static string? Naming(string state, IEnumerable<ClusterFacts.Report> members) =>
         members.ToList() is [_, ..] all ? $"{MemberText.Names(all)} {(all.Count == 1 ? "is" : "are")} {state}" : null;

@@ -272,8 +272,8 @@ internal sealed partial class DatabaseGuard
         {
             // SQLite has already deleted the super-journal, and would ignore the error (vdbeCommit in vdbeaux.c).
             _reports.FailRun(
-                $"The cluster rejected the part of a multi-database commit that changes {_files.Path}. SQLite can't "
-                    + "report that error, so the application was killed."
+                $"The cluster rejected a commit to {_files.Path}. In a transaction with attached databases, SQLite "
+                    + "can't report that error, so the application was killed."
             );
         }
         else

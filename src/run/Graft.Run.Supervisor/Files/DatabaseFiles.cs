@@ -56,8 +56,14 @@ internal sealed unsafe class DatabaseFiles : IDatabaseFiles, IDisposable
     internal FileIdentity Index => _identities[(int)FileRole.Shared];
 
     /// <summary>Whether another process holds a lock that only SQLite would take.</summary>
-    internal bool IsLockedBySqlite =>
-        Test(SqliteLock.Database) is { Kind: not LockKind.None, Start: >= 0x40000000, Length: > 0 and <= 512 };
+    internal bool IsLockedBySqlite => FindSqliteLock(DescriptorOf(SqliteLock.Database)) != LockKind.None;
+
+    /// <summary>Returns SQLite's SHARED or EXCLUSIVE lock on a main file. Ignores locks on whole files.</summary>
+    internal static LockKind FindSqliteLock(int descriptor) =>
+        Describe(SqliteLock.Database, LockKind.Write).Test(descriptor)
+            is { Start: >= 0x40000000, Length: > 0 and <= 512 } held
+            ? held.Kind
+            : LockKind.None;
 
     public void Dispose()
     {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 
 namespace Graft.Run.Supervisor;
@@ -7,6 +8,8 @@ namespace Graft.Run.Supervisor;
 /// <param name="name">The path in the replicated tree.</param>
 internal sealed class DatabasePath(byte[] real, byte[] name)
 {
+    private static readonly SearchValues<byte> HexDigits = SearchValues.Create("0123456789ABCDEF"u8);
+
     internal byte[] Real { get; } = real;
 
     internal byte[] Name { get; } = name;
@@ -45,6 +48,12 @@ internal sealed class DatabasePath(byte[] real, byte[] name)
         main = path[..^suffix];
         return role;
     }
+
+    /// <summary>Returns whether a path ends with <c>-mj</c> and eight or nine hexadecimal digits.</summary>
+    internal static bool IsSuperJournal(ReadOnlySpan<byte> path) =>
+        path.LastIndexOf("-mj"u8) is > 0 and int start
+        && path[(start + "-mj".Length)..] is { Length: 8 or 9 } digits
+        && !digits.ContainsAnyExcept(HexDigits);
 
     /// <summary>Returns the status of the file at a path, or the default value if there is none.</summary>
     internal static FileStatus Examine(ReadOnlySpan<byte> path)

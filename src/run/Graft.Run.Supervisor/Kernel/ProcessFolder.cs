@@ -171,6 +171,19 @@ internal static unsafe class ProcessFolder
             : IsActive(thread);
     }
 
+    /// <summary>Returns a soft limit by its label in /proc/PID/limits, or null if it is unlimited or unknown.</summary>
+    internal static ulong? ReadSoftLimit(int process, ReadOnlySpan<byte> label)
+    {
+        Span<byte> path = stackalloc byte[PathMax];
+        Span<byte> limits = stackalloc byte[2048];
+        WritePath(path, process, "/limits"u8);
+        return
+            Linux.TryReadStart(path, limits)
+            && Utf8Parser.TryParse(Field(limits, label).TrimStart((byte)' '), out ulong limit, out _)
+            ? limit
+            : null;
+    }
+
     /// <summary>Returns the identity of a thread's mount namespace.</summary>
     internal static FileIdentity ReadMountNamespace(int thread)
     {

@@ -1,4 +1,3 @@
-using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -22,8 +21,6 @@ internal sealed unsafe class RunMark
         _value = (1UL << 62) | (BitConverter.ToUInt64(hash) >> 3);
     }
 
-    private static ReadOnlySpan<byte> LineOfLimits => "Max resident set"u8;
-
     /// <summary>
     /// Marks this process and all future descendants. Returns false if that isn't permitted, because an administrator
     /// has set a lower hard limit for RLIMIT_RSS.
@@ -41,22 +38,9 @@ internal sealed unsafe class RunMark
     {
         var processes = new List<int>();
         ProcessFolder.ReadNumbers("/proc\0"u8, processes);
-        processes.RemoveAll(process => process == Environment.ProcessId || !IsMarked(process));
+        processes.RemoveAll(process =>
+            process == Environment.ProcessId || ProcessFolder.ReadSoftLimit(process, "Max resident set"u8) != _value
+        );
         return processes;
-    }
-
-    // The line is "Max resident set", spaces and the value. The process may exit at any time.
-    private bool IsMarked(int process)
-    {
-        Span<byte> path = stackalloc byte[ProcessFolder.PathMax];
-        Span<byte> limits = stackalloc byte[2048];
-        ProcessFolder.WritePath(path, process, "/limits"u8);
-        if (!Linux.TryReadStart(path, limits) || limits.IndexOf(LineOfLimits) is not (>= 0 and int line))
-        {
-            return false;
-        }
-
-        ReadOnlySpan<byte> value = limits[(line + LineOfLimits.Length)..].TrimStart((byte)' ');
-        return Utf8Parser.TryParse(value, out ulong limit, out _) && limit == _value;
     }
 }

@@ -29,6 +29,7 @@ internal sealed unsafe class RunProcesses : IDisposable
     private int _traceError;
     private int _waitingThread;
     private bool _isStarting;
+    private bool _isStartingCommand;
     private Launch? _program;
     private int _listener;
     private IOException? _refusal;
@@ -110,6 +111,18 @@ internal sealed unsafe class RunProcesses : IDisposable
         }
     }
 
+    /// <summary>Marks a spawned process if it is a command. Its <c>execve</c> must be suspended.</summary>
+    internal void MarkIfCommand(int process)
+    {
+        lock (_lock)
+        {
+            if (_isStarting && _isStartingCommand)
+            {
+                CommandMark.Apply(process);
+            }
+        }
+    }
+
     /// <summary>
     /// Starts tracing the process that is being spawned, while its <c>execve</c> is suspended. Returns 0 or an errno
     /// value.
@@ -183,6 +196,7 @@ internal sealed unsafe class RunProcesses : IDisposable
             }
 
             _isStarting = !Program.HasEnded;
+            _isStartingCommand = _starts > 0;
             return _starts == 0 ? (Program, _program!) : _toStart.Dequeue();
         }
     }

@@ -72,7 +72,8 @@ internal enum Finding : byte
     OutsideWriter = 1,
 
     /// <summary>
-    /// The application has opened a SQLite database that is not part of the run and so is not replicated.
+    /// The application has opened a SQLite database that isn't replicated. Only a supervisor of release 0.6.0 sends
+    /// this kind, because it accepts commits to such a database.
     /// </summary>
     OtherDatabase = 2,
 

@@ -94,28 +94,6 @@ internal sealed class FileWarnings(ILogger logger)
         }
     }
 
-    /// <summary>
-    /// Describes the problem if the application uses databases but none is replicated, and otherwise returns "". Next
-    /// to a replicated database, an unreplicated one may be a cache, and is only a notice.
-    /// </summary>
-    /// <param name="hasReplicated">Returns whether any database is replicated.</param>
-    internal string DescribeMissedDatabase(Func<bool> hasReplicated)
-    {
-        string[] paths;
-        lock (_gate)
-        {
-            paths =
-            [
-                .. _all.Where(static each => each.Kind == Finding.OtherDatabase).Select(static each => each.Subject),
-            ];
-        }
-
-        return Array.Find(paths, each => !IsGone(each)) is { } path && !hasReplicated()
-            ? $"No database is replicated, but the application uses {path.ReplaceLineEndings(" ")}. Add that path with "
-                + "--database on all machines, or with --exclude if a failover may discard the database."
-            : "";
-    }
-
     // A name that isn't valid UTF-8 has lost bytes in decoding, and can't be looked up.
     private static bool IsMissing(string path)
     {

@@ -12,9 +12,9 @@ public sealed class FoundTests : IDisposable
 
     [Fact]
     [Trait("Tier", "All")]
-    public void Unreplicated_databases_and_directories_are_reported_once_however_briefly_they_are_open()
+    public void Unreplicated_directories_are_reported_once_however_briefly_they_are_open()
     {
-        _folder.Options = ["--exclude", "cache"];
+        _folder.Options = ["--exclude", "cache", "--exclude", "other.db"];
         using NodeDouble node = _folder.Start(
             "python3",
             "-B",
@@ -44,8 +44,6 @@ public sealed class FoundTests : IDisposable
                 (Finding.OtherFolder, Path.Join(_folder.Folder, "uploads")),
                 (Finding.OtherFolder, Path.Join(_folder.Folder, "uploads/below")),
                 (Finding.OtherFolder, Path.Join(_folder.Folder, "moved")),
-                (Finding.OtherFolder, Path.Join(_folder.Folder, "other")),
-                (Finding.OtherDatabase, Path.Join(_folder.Folder, "other/other.db")),
             ],
             node.Found
         );
@@ -55,7 +53,7 @@ public sealed class FoundTests : IDisposable
     public void Beyond_the_limit_directories_are_merged_into_their_parent()
     {
         var found = new List<string>();
-        var writes = new UnreplicatedWrites(new RunRoots([], [], ExcludePatterns.Parse([])), (_, path) =>
+        var writes = new UnreplicatedWrites(new RunRoots([], [], ExcludePatterns.Parse([])), path =>
             found.Add(Path.GetRelativePath(_folder.Folder, path))
         );
         IEnumerable<string> many = Enumerable.Range(0, UnreplicatedWrites.DirectoriesMax + 5).Select(n => $"a/{n}/b");
@@ -63,33 +61,10 @@ public sealed class FoundTests : IDisposable
         foreach (string name in many.Append("keys"))
         {
             string directory = Directory.CreateDirectory(Path.Join(_folder.Folder, name)).FullName;
-            writes.Add(Encoding.UTF8.GetBytes($"{directory}/file"), exists: false, isLikeSqlite: false);
+            writes.Add(Encoding.UTF8.GetBytes($"{directory}/file"), exists: false);
         }
 
         Assert.Equal([.. many.Take(UnreplicatedWrites.DirectoriesMax), "a", "keys"], found);
-    }
-
-    [Fact]
-    public void A_file_that_is_not_reported_as_a_database_is_reported_through_its_directory()
-    {
-        var found = new List<string>();
-        var writes = new UnreplicatedWrites(new RunRoots([], [], ExcludePatterns.Parse([])), (_, path) =>
-            found.Add(Path.GetRelativePath(_folder.Folder, path))
-        );
-        string[] many = [.. Enumerable.Range(0, UnreplicatedWrites.DatabasesMax).Select(static n => $"scratch/{n}.db")];
-
-        foreach (string name in (string[])["queue/event-journal", .. many, many[0], "sessions/sessions.db"])
-        {
-            string path = Path.Join(_folder.Folder, name);
-            Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-            File.WriteAllBytes(
-                path,
-                name.EndsWith(".db", StringComparison.Ordinal) ? DatabaseHeader.CreateEmpty() : []
-            );
-            writes.Add(Encoding.UTF8.GetBytes(path), exists: true, isLikeSqlite: true);
-        }
-
-        Assert.Equal(["queue", .. many, "sessions"], found);
     }
 
     [Fact]

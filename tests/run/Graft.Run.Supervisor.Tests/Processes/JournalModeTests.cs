@@ -190,10 +190,10 @@ public sealed class JournalModeTests : IDisposable
     }
 
     [Fact]
-    public void A_rejected_part_of_a_multi_database_commit_ends_the_run_before_it_is_confirmed()
+    public void A_rejected_commit_with_a_super_journal_ends_the_run_before_it_is_confirmed()
     {
         using NodeDouble node = StartShell(
-            "attach 'second.db' as s; create table t(a); create table s.t(a); begin; insert into main.t values(1); "
+            "attach 'second.db' as s; create table t(a); create table s.t(a); begin immediate; "
                 + "insert into s.t values(1)",
             "second.db"
         );
@@ -203,7 +203,7 @@ public sealed class JournalModeTests : IDisposable
         node.Type("commit");
 
         Assert.Equal((128 + Linux.Kill, before), (node.WaitForExit(), node.Output));
-        Assert.Contains("multi-database commit", node.Failure, StringComparison.Ordinal);
+        Assert.Contains("with attached databases", node.Failure, StringComparison.Ordinal);
     }
 
     private NodeDouble StartShell(string sql, params string[] others)

@@ -119,6 +119,7 @@ public sealed class KeepWalTests : IDisposable
     [InlineData("""python3 -c 'f = open("app.db", "r+b", 0); f.truncate(); f.write(open("old.db", "rb").read())'""")]
     public void The_kept_WAL_is_not_applied_to_a_file_that_replaces_the_database(string command)
     {
+        _folder.Options = [.. _folder.Options, "--exclude", "old.db"];
         using NodeDouble node = Start("vacuum into 'old.db'; insert into t values(1)");
 
         Assert.Equal("0", node.Ask("!" + command));

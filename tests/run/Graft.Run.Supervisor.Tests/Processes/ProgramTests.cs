@@ -70,6 +70,7 @@ public sealed class ProgramTests : IDisposable
     [Fact]
     public void A_new_database_can_be_read_by_those_who_can_read_one_that_SQLite_makes()
     {
+        _folder.Options = ["--exclude", "other.db"];
         _folder.StartsInWalMode = false;
         using NodeDouble node = _folder.Start(
             "python3",

@@ -41,36 +41,6 @@ public sealed class FileWarningsTests
         Assert.InRange(notes.Length, 0, NotesMax);
     }
 
-    [Theory]
-    [InlineData(0, false, true)]
-    [InlineData(0, true, false)]
-    [InlineData(1, false, false)]
-    public void An_unreplicated_database_is_a_problem_if_no_other_is_replicated(
-        int replicated,
-        bool isGone,
-        bool isProblem
-    )
-    {
-        var warnings = new FileWarnings(NullLogger.Instance) { IsGone = _ => isGone };
-        warnings.Add((int)Finding.OtherFolder, "/srv/logs");
-        warnings.Add((int)Finding.OtherDatabase, "/srv/app.db");
-
-        string problem = warnings.DescribeMissedDatabase(() => replicated > 0);
-
-        Assert.Matches(isProblem ? "^No database is replicated, but the application uses /srv/app.db" : "^$", problem);
-    }
-
-    [Fact]
-    public void An_unreadable_replica_does_not_count_as_a_replicated_database()
-    {
-        var warnings = new FileWarnings(NullLogger.Instance) { IsGone = static _ => false };
-        warnings.Add((int)Finding.OtherDatabase, "/srv/app.db");
-
-        string problem = MissedDatabase.Describe(warnings, static () => throw new IOException("Input/output error"));
-
-        Assert.Contains("reading the replica failed: Input/output error.", problem, StringComparison.Ordinal);
-    }
-
     [Fact]
     public void A_directory_or_database_is_listed_only_while_it_exists()
     {
