@@ -179,6 +179,40 @@ public sealed class TreeTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Readers_see_small_file_changes_whose_commit_is_deferred()
+    {
+        await StartAsync();
+        await PutAsync("data/", "data/file");
+        var path = TreePath.Of("data/file");
+        byte[] expected = Read("data/file");
+        ulong index = _log.Last;
+
+        // The file grows beyond the stored heap, reuses freed pages, and is cut within a stored block.
+        foreach ((uint block, int size) in ((uint, int)[])[(1, 2 * BlockBytes), (1, 2 * BlockBytes), (1, 4), (2, 9000)])
+        {
+            byte[] written = [.. Enumerable.Repeat((byte)++index, BlockBytes)];
+            (TreeBatch change, ulong upload) = (_run.NewBatch(), _run.NextUpload());
+            Assert.True(Tree.TryFind(path, out TreeEntry old) && change.TryAddWrite(upload, block, written));
+            Assert.True(change.TryAddPublish(path, old.Attributes, size, upload, 1, old.Version));
+            var batch = new CommandBatch();
+            batch.Add(change.Encode(_run.Number), new AppliedAt(new LogIndex(index), DateTimeOffset.UnixEpoch, 0));
+            Array.Resize(ref expected, 3 * BlockBytes);
+            written.CopyTo(expected, block * BlockBytes);
+            Array.Resize(ref expected, size);
+
+            await _machine.ApplyAsync(batch);
+
+            Assert.True(_machine.TryLeaveOpen());
+            Assert.Equal(expected, Read("data/file"));
+        }
+
+        await _machine.CommitAsync(
+            new StateCommit(new EntryId(new Term(1), new LogIndex(index)), [], ReplacesRows: false)
+        );
+        Assert.Equal(expected, Read("data/file"));
+    }
+
+    [Fact]
     public async Task Contents_and_frozen_trees_are_unaffected_by_later_commands()
     {
         await StartAsync();

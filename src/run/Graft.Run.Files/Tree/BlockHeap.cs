@@ -20,6 +20,9 @@ internal sealed class BlockHeap(PageStore store)
     private readonly List<Extent> _freed = [];
     private readonly byte[] _block = new byte[BlockBytes];
 
+    /// <summary>If not null, receives the number of each page whose contents change.</summary>
+    internal List<uint>? Changed { get; set; }
+
     /// <summary>The size of the blocks in use.</summary>
     internal long UsedBytes => (long)_pages.Count * BlockBytes;
 
@@ -80,6 +83,7 @@ internal sealed class BlockHeap(PageStore store)
             }
 
             heap.Write(page, bytes.Length < BlockBytes ? _block : bytes[..BlockBytes]);
+            Changed?.Add(page);
         }
     }
 
@@ -93,6 +97,19 @@ internal sealed class BlockHeap(PageStore store)
         }
     }
 
+    /// <summary>Returns the concatenated contents of pages.</summary>
+    internal byte[] Copy(List<uint> pages)
+    {
+        IPageFile heap = store.File(HeapFile);
+        byte[] bytes = new byte[pages.Count * BlockBytes];
+        for (int at = 0; at < pages.Count; at++)
+        {
+            heap.Read(pages[at], bytes.AsSpan(at * BlockBytes, BlockBytes));
+        }
+
+        return bytes;
+    }
+
     /// <summary>Zeroes the rest of a file's last block, which becomes visible if the file grows.</summary>
     internal void ClearTail(ReadOnlySpan<Extent> extents, long size)
     {
@@ -104,6 +121,7 @@ internal sealed class BlockHeap(PageStore store)
             if (_block.AsSpan(used).ContainsAnyExcept((byte)0))
             {
                 heap.Modify(page)[used..].Clear();
+                Changed?.Add(page);
             }
         }
     }

@@ -12,14 +12,10 @@ namespace Graft.Run.Files;
 /// </remarks>
 internal sealed class TransactionApplier(PageStore store, TreeState state, TreeLimits limits)
 {
-    // Above this size, copying the pages for readers costs more than a commit saves.
-    private const int DeferredBytesMax = 512 << 10;
-    private const int DeferredCommitBytesMax = 64 << 10;
-
     private readonly CommandValidator _validator = new();
 
     /// <summary>
-    /// The last of the small transactions that only overwrote or added pages. Reset this when the store commits.
+    /// The last of the small commands that only overwrote or added pages. Reset this when the store commits.
     /// </summary>
     internal DeferredCommit? Deferred { get; set; }
 
@@ -207,7 +203,7 @@ internal sealed class TransactionApplier(PageStore store, TreeState state, TreeL
 
     private void Defer(int storeFile, PageSet set, int bytes)
     {
-        if (bytes is > 0 and <= DeferredCommitBytesMax && (Deferred?.TotalBytes ?? 0) + bytes <= DeferredBytesMax)
+        if (DeferredCommit.IsWorthwhile(bytes, Deferred))
         {
             uint[] numbers = new uint[set.Count];
             for (int at = 0; at < numbers.Length; at++)

@@ -21,7 +21,7 @@ internal sealed class TreeReplica : IPageReplica
     private readonly PageStore _store;
     private readonly TreeLimits _limits;
 
-    // Guards what readers capture: the view, the pin and the deferred transactions. Never held during a disk call.
+    // Guards what readers capture: the view, the pin and the deferred commands. Never held during a disk call.
     private readonly Lock _publishing = new();
     private PagePin _pin;
     private LogIndex _applied;
@@ -29,10 +29,10 @@ internal sealed class TreeReplica : IPageReplica
     private volatile TreeView _view = TreeView.Empty;
     private Writer? _writer;
 
-    // The transactions that the view includes and the store's last commit doesn't.
+    // The commands that the view includes and the store's last commit doesn't.
     private DeferredCommit? _deferred;
 
-    // Whether a command since the store's last commit is not among the deferred transactions.
+    // Whether a command since the store's last commit is not among the deferred ones.
     private bool _needsCommit;
 
     // Whether the next commit is the first of a state that was migrated or restored.
@@ -179,7 +179,7 @@ internal sealed class TreeReplica : IPageReplica
         DeferredCommit? before = Current.Transactions.Deferred;
         PageAnswer result =
             PageCommand.IsSwitch(command.Span) ? default
-            : TreeBatchReader.IsBatch(command.Span) ? Current.Batches.Apply(command)
+            : TreeBatchReader.IsBatch(command.Span) ? ApplyBatch(command)
             : Current.Transactions.Apply(command);
         _needsCommit |= ReferenceEquals(before, Current.Transactions.Deferred);
         return result;
@@ -196,8 +196,8 @@ internal sealed class TreeReplica : IPageReplica
     }
 
     /// <summary>
-    /// Defers the commit of small transactions, so that its write isn't part of their latency, and a page that they all
-    /// change is written once.
+    /// Defers the commit of small transactions and batches, so that its write isn't part of their latency, and a page
+    /// that they all change is written once.
     /// </summary>
     public bool TryDeferCommit()
     {
@@ -327,6 +327,26 @@ internal sealed class TreeReplica : IPageReplica
         }
     }
 
+    // Of a batch's changes to the store, readers need only the heap's pages. The view has everything else.
+    private PageAnswer ApplyBatch(ReadOnlyMemory<byte> command)
+    {
+        (BlockHeap heap, DeferredCommit? earlier) = (Current.State.Heap, Current.Transactions.Deferred);
+        List<uint> pages = heap.Changed = [];
+        PageAnswer result = Current.Batches.Apply(command);
+        heap.Changed = null;
+        if (DeferredCommit.IsWorthwhile((long)pages.Count * TreeBatch.BlockBytes, earlier))
+        {
+            Current.Transactions.Deferred = new DeferredCommit(
+                BlockHeap.HeapFile,
+                [.. pages],
+                heap.Copy(pages),
+                earlier
+            );
+        }
+
+        return result;
+    }
+
     private PagePin Pin() => _store.Pin(PinKind.Protected);
 
     private void Publish()
@@ -374,8 +394,7 @@ internal sealed class TreeReplica : IPageReplica
         internal override StoredPages OpenPages(int storeFile)
         {
             FileVersion file = pin.Version.File(storeFile);
-            uint pageCount = View.Files.GetValueOrDefault(storeFile)?.Size ?? file.PageCount;
-            return new StoredPages(storeFile, file, pageCount, deferred);
+            return new StoredPages(storeFile, file, View.Files.GetValueOrDefault(storeFile)?.Size, deferred);
         }
 
         internal override void CopyDatabase(int storeFile, IDiskFile to, CancellationToken cancellation)

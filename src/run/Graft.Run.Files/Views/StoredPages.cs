@@ -2,7 +2,7 @@ using Graft.Pages;
 
 namespace Graft.Run.Files;
 
-/// <summary>A pinned store file, with the pages of later transactions on top. Thread-safe.</summary>
+/// <summary>A pinned store file, with the pages of later commands on top. Thread-safe.</summary>
 /// <remarks>If the store has failed, reads throw <see cref="IOException"/>, like those of any other file.</remarks>
 internal sealed class StoredPages : IPageSource
 {
@@ -11,11 +11,11 @@ internal sealed class StoredPages : IPageSource
 
     /// <param name="storeFile">The file's ID.</param>
     /// <param name="file">The file as of the store's last commit.</param>
-    /// <param name="pageCount">The current number of pages, which is at least that of the file.</param>
-    /// <param name="last">The last transaction since that commit, or null.</param>
-    internal StoredPages(int storeFile, FileVersion file, uint pageCount, DeferredCommit? last)
+    /// <param name="pageCount">A database's current number of pages, which is at least the file's.</param>
+    /// <param name="last">The last command since that commit, or null.</param>
+    internal StoredPages(int storeFile, FileVersion file, uint? pageCount, DeferredCommit? last)
     {
-        (_file, PageCount) = (file, pageCount);
+        _file = file;
         for (DeferredCommit? commit = last; commit is not null; commit = commit.Earlier)
         {
             for (int at = commit.StoreFile == storeFile ? commit.Numbers.Length - 1 : -1; at >= 0; at--)
@@ -23,6 +23,8 @@ internal sealed class StoredPages : IPageSource
                 _newer.TryAdd(commit.Numbers[at], commit.Pages.AsMemory(at * PageSize, PageSize));
             }
         }
+
+        PageCount = pageCount ?? _newer.Keys.Append(file.PageCount).Max();
     }
 
     public int PageSize => _file.PageSize;
