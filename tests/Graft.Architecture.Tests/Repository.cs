@@ -249,6 +249,7 @@ internal static class Repository
             "Health",
             "Api",
             "Hrana",
+            "Drivers",
             "Rpc",
             "Console",
             "Bootstrap",
@@ -319,6 +320,7 @@ internal static class Repository
             "Commands",
             "Calls",
             "Connections",
+            "Drivers",
             "Changes",
         ],
         ["Graft.Sqlite"] =

@@ -189,7 +189,7 @@ internal static class SqlAnswerCodec
         };
     }
 
-    private static SqlRows ReadRows(ref SqlByteReader reader, int item)
+    internal static SqlColumn[] ReadColumns(ref SqlByteReader reader)
     {
         var columns = new SqlColumn[reader.ReadCount("a count of columns", 3)];
         if (columns.Length == 0)
@@ -206,18 +206,25 @@ internal static class SqlAnswerCodec
             );
         }
 
+        return columns;
+    }
+
+    private static SqlRows ReadRows(ref SqlByteReader reader, int item)
+    {
+        ReadOnlyMemory<byte> start = reader.Rest;
+        SqlColumn[] columns = ReadColumns(ref reader);
+        ReadOnlyMemory<byte> encodedColumns = start[..^reader.Remaining];
         long rowsAffected = reader.ReadNumber("a count of rows changed", 0, long.MaxValue);
         long lastRowId = reader.ReadInt64("a rowid");
         int rows = reader.ReadCount("a count of rows", columns.Length);
+        start = reader.Rest;
         if ((long)rows * columns.Length > EncodedRows.BlockValues)
         {
-            return new SqlRows(
-                item,
-                columns,
-                new EncodedRows(ref reader, columns.Length, rows),
-                rowsAffected,
-                lastRowId
-            );
+            var blocks = new EncodedRows(ref reader, columns.Length, rows);
+            return new SqlRows(item, columns, blocks, rowsAffected, lastRowId)
+            {
+                Encoded = (encodedColumns, start[..^reader.Remaining]),
+            };
         }
 
         var values = new SqlValue[columns.Length * rows];
@@ -226,7 +233,10 @@ internal static class SqlAnswerCodec
             values[i] = reader.ReadValue(isParameter: false);
         }
 
-        return new SqlRows(item, columns, values, rowsAffected, lastRowId);
+        return new SqlRows(item, columns, values, rowsAffected, lastRowId)
+        {
+            Encoded = (encodedColumns, start[..^reader.Remaining]),
+        };
     }
 
     private static SqlRowCountMismatch ReadMismatch(ref SqlByteReader reader) =>

@@ -38,18 +38,29 @@ internal sealed class OutcomeApi(ClusterView cluster, ISqlDatabase database)
 
     /// <summary>Returns the outcome of an executed write, if the caller may see it.</summary>
     /// <inheritdoc cref="GraftGroup.ResolveAsync" path="/exception"/>
-    internal async Task<WriteOutcome> ResolveAsync(RequestContext exchange, WriteId write, TimeSpan timeout)
+    internal Task<WriteOutcome> ResolveAsync(RequestContext exchange, WriteId write, TimeSpan timeout)
     {
         bool isCommitOnly = exchange.Parameters.FindIfDeclared(Failures.CommitOnly) is not null;
+        return ResolveAsync(cluster.Group, database, exchange.Caller, write, timeout, isCommitOnly);
+    }
 
+    /// <inheritdoc cref="ResolveAsync(RequestContext, WriteId, TimeSpan)"/>
+    internal static async Task<WriteOutcome> ResolveAsync(
+        GraftGroup group,
+        ISqlDatabase database,
+        Caller caller,
+        WriteId write,
+        TimeSpan timeout = default,
+        bool isCommitOnly = false
+    )
+    {
         // Check first, because the lookup would cancel a write that the session's owner has yet to send.
-        Caller caller = exchange.Caller;
-        if (caller.UserOfWrites is not null && !cluster.Group.Sessions.Origin.MayResolve(write.Session, caller.Name))
+        if (caller.UserOfWrites is not null && !group.Sessions.Origin.MayResolve(write.Session, caller.Name))
         {
             throw OfOtherUser(write);
         }
 
-        ResolvedWrite resolved = await cluster.Group.LookUpAsync(write, timeout);
+        ResolvedWrite resolved = await group.LookUpAsync(write, timeout);
         if (database.Machine is null || resolved is { HasResult: true, Result.IsEmpty: true })
         {
             // Not a SQL command, but for example a membership change.

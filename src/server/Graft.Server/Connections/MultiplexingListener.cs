@@ -30,6 +30,7 @@ internal sealed class MultiplexingListener(
 ) : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private const int Backlog = 512;
+    private const int RequestLineBytes = 128;
 
     // The limit on PolledConnection instances. Such a connection serves each request on the thread that read the
     // request, which saves about six thread wake-ups. With many connections the web server's threads are awake anyway,
@@ -205,8 +206,22 @@ internal sealed class MultiplexingListener(
             }
         }
 
+        // Only a guess for speed, because a driver can use any connection.
+        private static bool IsOfDriver(Socket accepted)
+        {
+            Span<byte> start = stackalloc byte[RequestLineBytes];
+            start = start[..(accepted.Available > 0 ? accepted.Receive(start, SocketFlags.Peek) : 0)];
+            return start.StartsWith("GET "u8) && start.IndexOf("/v4-graft "u8) >= 0;
+        }
+
         private PolledConnection? TryPoll(Socket accepted)
         {
+            // A driver leaves the web server after its first request, so the limit doesn't apply.
+            if (IsOfDriver(accepted))
+            {
+                return PolledConnection.TryStart(accepted, _memory.MemoryPool, _isQuiet, static () => { });
+            }
+
             PolledConnection? polled =
                 Interlocked.Increment(ref _polled) <= PolledMax
                     ? PolledConnection.TryStart(accepted, _memory.MemoryPool, _isQuiet, EndPolled)

@@ -27,6 +27,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
     private readonly Pipe _input;
     private readonly Pipe _output;
     private readonly CancellationTokenSource _closed = new();
+    private readonly CancellationTokenSource _takenOver = new();
     private Task _receiving = Task.CompletedTask;
     private Task _sending = Task.CompletedTask;
     private Exception? _closeReason;
@@ -38,6 +39,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
         (_input, _output) = (PipeOf(pool, RequestLimits.ReadAheadBytes), PipeOf(pool, WriteAheadBytes));
         (LocalEndPoint, RemoteEndPoint) = (socket.LocalEndPoint, socket.RemoteEndPoint);
         ConnectionClosed = _closed.Token;
+        Features.Set(this);
         Transport = new Ends(_input.Reader, _output.Writer);
     }
 
@@ -63,6 +65,18 @@ internal sealed class PolledConnection : DefaultConnectionContext
         return connection;
     }
 
+    /// <summary>
+    /// Stops reading for the web server, and returns the socket, which this connection still owns. The web server can
+    /// complete its current response.
+    /// </summary>
+    internal async Task<Stream> TakeOverAsync()
+    {
+        await _takenOver.CancelAsync();
+        _input.Writer.CancelPendingFlush();
+        await _receiving;
+        return _bytes;
+    }
+
     public override void Abort(ConnectionAbortedException abortReason)
     {
         Close(abortReason);
@@ -78,6 +92,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
         await _sending;
         _ended();
         _closed.Dispose();
+        _takenOver.Dispose();
         await base.DisposeAsync();
     }
 
@@ -96,8 +111,7 @@ internal sealed class PolledConnection : DefaultConnectionContext
     private static bool IsLoss(Exception failure) =>
         failure is IOException or SocketException or ObjectDisposedException or OutOfMemoryException;
 
-    private ValueTask<int> ReadAsync() =>
-        _bytes.ReadAsync(_input.Writer.GetMemory(ReadBytesMin), CancellationToken.None);
+    private ValueTask<int> ReadAsync() => _bytes.ReadAsync(_input.Writer.GetMemory(ReadBytesMin), _takenOver.Token);
 
     // Keeps reading while a request is waiting, to detect client disconnects.
     private async Task ReceiveAsync()
@@ -117,8 +131,14 @@ internal sealed class PolledConnection : DefaultConnectionContext
         {
             lost = new ConnectionResetException(failure.Message, failure);
         }
+        catch (OperationCanceledException) when (_takenOver.IsCancellationRequested) { }
 
         await _input.Writer.CompleteAsync(Volatile.Read(ref _closeReason) ?? lost);
+        if (_takenOver.IsCancellationRequested)
+        {
+            // The new reader notices when the client disconnects.
+            return;
+        }
 
         try
         {

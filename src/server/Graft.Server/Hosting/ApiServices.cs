@@ -95,14 +95,23 @@ internal sealed class ApiServices : IAsyncDisposable
 
     internal HranaRelay Relay { get; }
 
+    internal IdleSockets IdleSockets { get; } = new();
+
     /// <summary>Creates the context of a request, which draws on the shared memory budgets.</summary>
     internal RequestContext BeginRequest(HttpContext context, QueryParameters parameters) =>
         new(context, parameters, Cluster.Options, _bodies, _responses, _pacer, _gcTrigger);
 
+    internal DriverDatabase CreateDriverDatabase(GraftGroup group, ISqlDatabase database) =>
+        new(Cluster.Node, group, database, TimeProvider.System)
+        {
+            Temporary = _temporary,
+            RequestBytesMax = Cluster.Options.RequestBytesMax,
+        };
+
     internal HranaResources CreateHranaResources(ISqlDatabase database, HranaResources? root) =>
         new(
             (client, lease) =>
-                new LibsqlConnection(database, client.Caller, client.Asker, lease, client.Waiter, client.Driver)
+                new LibsqlConnection(database, client.Caller, client.Asker, lease, client.Waiter)
                 {
                     TemporaryLease = new(_temporary, client.Share),
                 },

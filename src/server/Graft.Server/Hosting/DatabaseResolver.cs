@@ -177,7 +177,7 @@ internal sealed class DatabaseResolver(ApiServices node, RequestGate gate)
 
         if (DatabaseSelector.HasNamespace(exchange.Request))
         {
-            string message = DriverApi.Serves(exchange.Request)
+            string message = DriverPaths.Match(exchange.Request)
                 ? $"database '{exchange.Request.Headers[DatabaseSelector.Header]}' not found: {Advice}"
                 : $"namespace not found: {Advice}";
             var missing = new HranaException(HranaException.NoDatabase, message)

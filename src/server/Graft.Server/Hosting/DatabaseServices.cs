@@ -44,6 +44,14 @@ internal sealed class DatabaseServices : IAsyncDisposable
         Hrana = node.CreateHranaResources(database, cluster.DatabaseName is null ? null : node.Default.Hrana);
         Streams = new HranaStreamRegistry(cluster.Node.Id, TimeProvider.System, cluster.NamedGroup);
         Sockets = new HranaSockets(Hrana, logins, _closing.Token);
+        Drivers = new DriverApi(
+            node.CreateDriverDatabase(cluster.Group, database),
+            Hrana,
+            logins,
+            node.Relay,
+            node.IdleSockets,
+            _closing.Token
+        );
         Statements = new StatementsApi(database);
         _routes = new Lazy<Route[]>(() => RouteTable.ForDatabase(node, this));
         _calls = new Lazy<Route[]>(() => RouteTable.CreateRpc(node, this));
@@ -67,6 +75,8 @@ internal sealed class DatabaseServices : IAsyncDisposable
 
     internal HranaSockets Sockets { get; }
 
+    internal DriverApi Drivers { get; }
+
     /// <summary>Created with the database, because it records when the statistics began.</summary>
     internal StatementsApi Statements { get; }
 
@@ -77,11 +87,19 @@ internal sealed class DatabaseServices : IAsyncDisposable
 
     internal Route? Find(string path) => Array.Find(RpcApi.IsAt(path) ? Calls : Routes, route => route.Matches(path));
 
-    public async ValueTask DisposeAsync()
+    /// <summary>Lets a stopping server close the sockets that still have open transactions.</summary>
+    internal void AbandonTransactions()
     {
         Sockets.AbandonTransactions();
+        Drivers.AbandonTransactions();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        AbandonTransactions();
         await _closing.CancelAsync();
         await Streams.DisposeAsync();
+        await Drivers.Database.Transactions.DisposeAsync();
         await _queue.DisposeAsync();
         await (_webhooks?.DisposeAsync() ?? ValueTask.CompletedTask);
         _closing.Dispose();

@@ -32,7 +32,7 @@ internal sealed class HttpApi : IAsyncDisposable
     {
         (_options, _gate, _logins, _console) = (options, gate, logins, console.Page);
         _services = new ApiServices(options, cluster, database, alarms, logins, console.Timeline, parts, gate.Closing);
-        gate.CountStreams = () => _services.ChangeSlots.Count;
+        gate.CountStreams = () => _services.ChangeSlots.Count + _services.IdleSockets.Count;
         _routes = [.. _services.Default.Routes, .. RouteTable.ForNode(_services, console)];
         _services.Routes = _routes;
         _resolver = new DatabaseResolver(_services, gate);

@@ -56,7 +56,7 @@ internal sealed class RequestGate : IDisposable
     /// <summary>Whether few enough requests are in progress that each can have a dedicated thread.</summary>
     internal bool IsQuiet => Volatile.Read(ref _inside) - CountStreams() <= FewRequests;
 
-    /// <summary>Counts the requests in progress that are streams of row changes, which are mostly idle.</summary>
+    /// <summary>Counts the requests in progress that are idle: streams of row changes, and drivers' sockets.</summary>
     internal Func<int> CountStreams { get; set; } = static () => 0;
 
     /// <summary>

@@ -79,14 +79,8 @@ internal static class RouteTable
             ),
             .. ConsoleApi.DatabaseRoutes(cluster, services.Database, node.Vitals, services.Statements),
             .. new HranaHttp(services.Hrana, services.Streams, services.Logins, node.Relay, cluster, claims).Routes,
-            .. new DriverApi(
-                services.Hrana,
-                services.Streams,
-                services.Logins,
-                node.Relay,
-                cluster,
-                services.Database
-            ).Routes,
+            services.Drivers.Route,
+            .. new JsonDriverApi(services.Drivers, services.Logins, cluster).Routes,
             .. new LibsqlApi(services.Hrana, cluster, files, claims).Routes,
         ];
         return [.. routes.Select(claims.Protect)];

@@ -39,7 +39,7 @@ internal sealed class ServerDrain(
 
         gate.Close();
         ForEach(services, static each => each.Database.Machine?.Remote.Drain.Begin());
-        ForEach(services, static each => each.Sockets.AbandonTransactions());
+        ForEach(services, static each => each.AbandonTransactions());
         await gate.EndStreamsAsync();
         await WaitAsync(() => gate.Count() == default, static () => false, timeoutsMax: 0, deadline);
     }
@@ -61,7 +61,7 @@ internal sealed class ServerDrain(
             TransactionTimeoutsMax,
             deadline
         );
-        ForEach(services, static each => each.Sockets.AbandonTransactions());
+        ForEach(services, static each => each.AbandonTransactions());
     }
 
     private async Task ClosePortAsync(ApiServices services, ShutdownDeadline deadline)
@@ -104,7 +104,9 @@ internal sealed class ServerDrain(
         Array.ForEach([.. services?.Databases ?? []], action);
 
     private static bool IsIdle(DatabaseServices services) =>
-        !services.Streams.HasTransactions && services.Database.Machine?.Remote.Drain.IsIdle != false;
+        !services.Streams.HasTransactions
+        && !services.Drivers.HasTransactions
+        && services.Database.Machine?.Remote.Drain.IsIdle != false;
 
     private static bool HasPeers(ClusterView cluster) => cluster.Group.Members.Members.Length > 1;
 

@@ -59,6 +59,7 @@ internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetw
                 or "/v3-protobuf/cursor"
                 or "/v3-graft/pipeline"
                 or "/v3-graft/cursor"
+                or DriverPaths.Frames
         && !request.QueryString.HasValue
         && !request.Headers.ContainsKey(HranaForwarder.ForwardedHeader)
         && request.Headers is { Origin.Count: 0, Cookie.Count: 0 }

@@ -12,8 +12,5 @@ internal sealed record HranaClient(Caller Caller, (string User, string Address) 
     /// <summary>For a stream on a WebSocket, canceled once the node refuses new transactions.</summary>
     internal CancellationToken Stopping { get; init; }
 
-    /// <summary>Set for a stream of <see cref="DriverApi"/>.</summary>
-    internal DriverSettings? Driver { get; init; }
-
     internal static HranaClient Of(RequestContext exchange) => new(exchange.Caller, exchange.Asker, exchange.Share);
 }

@@ -41,6 +41,7 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
         "WWW-Authenticate",
         "X-RQLITE-SERVED-BY",
         "X-Graft-Outcome",
+        "X-Accel-Buffering",
         DatabaseSelector.IdHeader,
     ];
 
@@ -89,7 +90,7 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
 
         // A driver can resolve a lost response, so a failover is better for it than a wait for a frozen node.
         using var abandon = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
-        Task watch = DriverApi.Serves(context.Request) ? CancelWhenSilentAsync(address, abandon) : Task.CompletedTask;
+        Task watch = DriverPaths.Match(context.Request) ? CancelWhenSilentAsync(address, abandon) : Task.CompletedTask;
         try
         {
             using HttpResponseMessage response = await _client.SendAsync(
@@ -202,7 +203,7 @@ internal sealed class HranaForwarder(string cluster, INetwork network) : IDispos
                 return;
             }
 
-            using HttpRequestMessage probe = CreateRequest(HttpMethod.Get, address, DriverApi.Prefix);
+            using HttpRequestMessage probe = CreateRequest(HttpMethod.Get, address, DriverPaths.Json);
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(forwarding.Token);
             timeout.CancelAfter(ConnectMax);
             try

@@ -48,7 +48,7 @@ internal sealed class HranaHttp(
     internal static HranaException Unauthenticated(HttpRequest request) =>
         new(
             "AUTH_FAILED",
-            DriverApi.Serves(request)
+            DriverPaths.Match(request)
                 ? HttpLogins.Explain(request)
                 : "authentication required: send a valid token in the header Authorization: Bearer TOKEN"
         )
@@ -83,12 +83,16 @@ internal sealed class HranaHttp(
     /// <summary>Authenticates a request, and returns its body.</summary>
     internal static async ValueTask<ReadOnlyMemory<byte>> AdmitAsync(RequestContext exchange, HttpLogins logins)
     {
+        await AuthenticateAsync(exchange, logins);
+        return await exchange.ReadBodyAsync();
+    }
+
+    /// <summary>Authenticates a request, or throws.</summary>
+    internal static async ValueTask AuthenticateAsync(RequestContext exchange, HttpLogins logins) =>
         exchange.Admit(
             (exchange.Database is { } named ? named.Caller : await logins.IdentifyAsync(exchange.Http))
                 ?? throw Unauthenticated(exchange.Request)
         );
-        return await exchange.ReadBodyAsync();
-    }
 
     // Version 1 has no streams over HTTP, so each request gets a new connection.
     private async Task RunSingleAsync(RequestContext exchange, HranaKind kind)
@@ -175,7 +179,7 @@ internal sealed class HranaHttp(
                 await claims.ClaimAsync(exchange, HranaDigest.Of(pipeline.Requests));
             }
 
-            if (await relay.TryForwardAsync(exchange, body, pipeline.Baton))
+            if (await relay.TryForwardAsync(exchange, body, HranaStreamRegistry.OwnerOf(pipeline.Baton)))
             {
                 return;
             }

@@ -7,7 +7,7 @@ using Graft.Sqlite;
 namespace Graft.Server;
 
 /// <summary>Parses Hrana requests in JSON. Fields may appear in any order, and unknown fields are ignored.</summary>
-/// <param name="isForDriver">Whether to accept the additions of <see cref="DriverApi"/>.</param>
+/// <param name="isForDriver">Whether to accept the additions of <see cref="DriverPaths.Json"/>.</param>
 internal sealed partial class HranaJsonReader(bool isForDriver = false) : IHranaReader
 {
     private delegate T Reading<out T>(ref Utf8JsonReader json, Source source);
@@ -136,7 +136,7 @@ internal sealed partial class HranaJsonReader(bool isForDriver = false) : IHrana
             }
         }
 
-        return session > 0 && number is > 0 and <= WriteKey.NumberMax
+        return session > 0 && number is > 0 and <= RequestFrame.NumberMax
             ? new WriteKey(session, number)
             : throw Malformed("a key must contain a session from open_session, and a number from 1 to 2^53");
     }

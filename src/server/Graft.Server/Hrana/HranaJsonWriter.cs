@@ -43,7 +43,7 @@ internal sealed partial class HranaJsonWriter : HranaWriter
     /// </summary>
     internal Func<HranaError, HranaError>? ToDriverError { private get; init; }
 
-    /// <summary>The underlying writer, for the fields that <see cref="DriverApi"/> adds.</summary>
+    /// <summary>The underlying writer, for the fields that <see cref="DriverPaths.Json"/> adds.</summary>
     internal Utf8JsonWriter Json => _json;
 
     private bool IsForDriver => ToDriverError is not null;

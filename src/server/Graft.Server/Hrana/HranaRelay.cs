@@ -1,3 +1,4 @@
+using Graft.Consensus;
 using Graft.Network;
 
 namespace Graft.Server;
@@ -42,9 +43,9 @@ internal sealed class HranaRelay(ClusterView cluster, INetwork network) : IDispo
     /// <summary>Forwards a request to the node that holds its stream, and relays the response.</summary>
     /// <returns>False if no other member that is reachable holds the stream. The request then had no effect.</returns>
     /// <exception cref="HranaException">The response was lost.</exception>
-    internal async Task<bool> TryForwardAsync(RequestContext exchange, ReadOnlyMemory<byte> body, string? baton)
+    internal async Task<bool> TryForwardAsync(RequestContext exchange, ReadOnlyMemory<byte> body, NodeId? holder)
     {
-        if (baton is null || HranaStreamRegistry.OwnerOf(baton) is not { } owner || owner == cluster.Node.Id)
+        if (holder is not { } owner || owner == cluster.Node.Id)
         {
             return false;
         }

@@ -115,7 +115,7 @@ internal sealed record HranaPipeline(string? Baton, IReadOnlyList<HranaRequest> 
     /// <summary>The key of a driver's write or commit.</summary>
     internal WriteKey? Key { get; init; }
 
-    /// <inheritdoc cref="DriverSettings.LockTimeout"/>
+    /// <inheritdoc cref="RequestFrame.LockTimeout"/>
     internal TimeSpan? LockTimeout { get; init; }
 
     /// <inheritdoc cref="HranaRequest.MayWrite"/>

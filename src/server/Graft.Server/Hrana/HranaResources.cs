@@ -24,8 +24,6 @@ internal sealed class HranaResources(
     /// <summary>The error message for a WebSocket rejected because of the limit.</summary>
     internal const string TooManySockets = "too many WebSocket connections are open; retry later";
 
-    // A stream costs about as much as an HTTP connection.
-    private readonly MemoryBudget _streamSlots = root?._streamSlots ?? new(options.HttpConnectionsMax);
     private readonly MemoryBudget _texts = root?._texts ?? new(TextsBytesMax);
 
     /// <summary>
@@ -33,25 +31,28 @@ internal sealed class HranaResources(
     /// </summary>
     internal MemoryBudget Sockets { get; } = root?.Sockets ?? new(Math.Max(1, options.HttpConnectionsMax / 2));
 
+    /// <summary>The quota of streams, each of which costs about as much as an HTTP connection.</summary>
+    internal MemoryBudget StreamSlots { get; } = root?.StreamSlots ?? new(options.HttpConnectionsMax);
+
     internal long RequestBytesMax => options.RequestBytesMax;
 
     /// <summary>Opens a connection. The caller must call <see cref="CloseAsync"/>.</summary>
     /// <exception cref="HranaException">The client has too many open streams.</exception>
-    internal ISqlConnection Open(HranaClient client, ResponseMemoryLease lease)
-    {
-        if (!_streamSlots.TryReserve(client.Share, 1))
-        {
-            throw new HranaException(
-                "STREAM_TOO_MANY",
-                "too many streams are open; close unused streams, or retry later"
-            )
-            {
-                Status = 503,
-            };
-        }
+    internal ISqlConnection Open(HranaClient client, ResponseMemoryLease lease) =>
+        StreamSlots.TryReserve(client.Share, 1) ? open(client, lease) : throw TooManyStreams();
 
-        return open(client, lease);
+    /// <summary>Checks that a client could open another stream.</summary>
+    /// <exception cref="HranaException">The client has too many open streams.</exception>
+    internal void DemandStreamSlot(string share)
+    {
+        if (!StreamSlots.HasAvailable(share, 1))
+        {
+            throw TooManyStreams();
+        }
     }
+
+    private static HranaException TooManyStreams() =>
+        new("STREAM_TOO_MANY", "too many streams are open; close unused streams, or retry later") { Status = 503 };
 
     internal async ValueTask CloseAsync(ISqlConnection connection, HranaClient client)
     {
@@ -61,7 +62,7 @@ internal sealed class HranaResources(
         }
         finally
         {
-            _streamSlots.Release(client.Share, 1);
+            StreamSlots.Release(client.Share, 1);
         }
     }
 

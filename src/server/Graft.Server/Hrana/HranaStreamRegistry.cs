@@ -91,8 +91,7 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time, GroupI
         {
             if (!_isClosed)
             {
-                TimeSpan idleMax = stream.Client.Driver is null ? IdleMax : DriverSettings.IdleMax;
-                ITimer idle = time.CreateTimer(_ => Expire(baton), null, idleMax, Timeout.InfiniteTimeSpan);
+                ITimer idle = time.CreateTimer(_ => Expire(baton), null, IdleMax, Timeout.InfiniteTimeSpan);
                 _kept.Add(baton, (stream, idle));
                 return;
             }
@@ -162,16 +161,14 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time, GroupI
     /// <summary>Checks out a stream for a request.</summary>
     /// <param name="baton">The stream's baton.</param>
     /// <param name="caller">The requesting user.</param>
-    /// <param name="isOfDriver">Whether the request is for <see cref="DriverApi"/>, whose streams are separate.</param>
     /// <exception cref="HranaException">The stream no longer exists or belongs to another user.</exception>
-    internal HttpStream Take(string baton, Caller caller, bool isOfDriver = false)
+    internal HttpStream Take(string baton, Caller caller)
     {
         lock (_gate)
         {
             if (
                 _kept.TryGetValue(baton, out (HttpStream Stream, ITimer Idle) kept)
                 && kept.Stream.Client.Caller.IsSameAs(caller)
-                && isOfDriver == kept.Stream.Client.Driver is not null
             )
             {
                 _kept.Remove(baton);
@@ -209,8 +206,8 @@ internal sealed class HranaStreamRegistry(NodeId node, TimeProvider time, GroupI
     }
 
     /// <summary>Returns the node that issued a baton, or null if the baton contains no node id.</summary>
-    internal static NodeId? OwnerOf(string baton) =>
-        ulong.TryParse(baton.Split('.')[0], NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
+    internal static NodeId? OwnerOf(string? baton) =>
+        ulong.TryParse(baton?.Split('.')[0], NumberStyles.HexNumber, CultureInfo.InvariantCulture, out ulong id)
             ? new NodeId(id)
             : null;
 

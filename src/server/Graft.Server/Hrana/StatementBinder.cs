@@ -5,7 +5,26 @@ namespace Graft.Server;
 /// <summary>Binds a statement's arguments to its parameters according to Hrana's rules.</summary>
 internal static class StatementBinder
 {
-    private const string Invalid = "ARGS_INVALID";
+    /// <summary>The code for arguments that don't match the parameters.</summary>
+    internal const string Invalid = "ARGS_INVALID";
+
+    /// <summary>The code for a text with several statements.</summary>
+    internal const string Several = "SQL_MANY_STATEMENTS";
+
+    /// <exception cref="HranaException">The text isn't exactly one statement.</exception>
+    internal static void RequireOne(StatementScan scan)
+    {
+        if (scan.Count != 1)
+        {
+            throw scan.Count == 0
+                ? new HranaException("SQL_NO_STATEMENT", "the SQL text contains no statement")
+                : new HranaException(
+                    Several,
+                    "the SQL text contains more than one statement; send the statements separately, or use a "
+                        + "sequence request"
+                );
+        }
+    }
 
     /// <summary>Creates the statement that the database runs.</summary>
     /// <param name="statement">The Hrana statement, with its SQL text resolved.</param>
@@ -25,17 +44,7 @@ internal static class StatementBinder
     /// <exception cref="HranaException">The text isn't one statement, or the arguments don't match it.</exception>
     internal static SqlParameter[] Bind(HranaStatement statement, StatementScan scan)
     {
-        if (scan.Count != 1)
-        {
-            throw scan.Count == 0
-                ? new HranaException("SQL_NO_STATEMENT", "the SQL text contains no statement")
-                : new HranaException(
-                    "SQL_MANY_STATEMENTS",
-                    "the SQL text contains more than one statement; send the statements separately, or use a "
-                        + "sequence request"
-                );
-        }
-
+        RequireOne(scan);
         if (scan.ParameterCount + statement.Positional.Count + statement.Named.Count == 0)
         {
             return [];

@@ -129,6 +129,13 @@ internal sealed class RequestContext(
         }
     }
 
+    /// <summary>Lets the connection be evicted again, for a request that lasts while its client is idle.</summary>
+    internal void Dismiss()
+    {
+        _connection?.Dismiss();
+        _connection = null;
+    }
+
     /// <exception cref="RequestRefusedException">The caller lacks a permission, which the message names.</exception>
     internal void Demand(RequiredPermission needs)
     {
@@ -397,7 +404,7 @@ internal sealed class RequestContext(
             ReleaseResponse();
         }
 
-        _connection?.Dismiss();
+        Dismiss();
     }
 
     internal Task RespondAsync(int status, string text)

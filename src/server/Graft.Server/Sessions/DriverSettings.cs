@@ -1,24 +1,132 @@
 using Graft.Sqlite;
+using Microsoft.AspNetCore.Http;
 
 namespace Graft.Server;
 
-/// <summary>The settings that a driver's current request gives to its connection.</summary>
-internal sealed class DriverSettings
+/// <summary>Applies the key and the options of a driver's current request to its connection's calls.</summary>
+/// <param name="database">The database.</param>
+/// <param name="group">The group that stores the driver's sessions.</param>
+internal sealed class DriverSettings(ISqlDatabase database, GraftGroup group)
 {
+    /// <summary>The code of the error for a write whose wait for the write lock has timed out.</summary>
+    internal const string LockTimedOut = "LOCK_TIMEOUT";
+
     /// <summary>How long a transaction may be idle. The same as in the ADO.NET provider.</summary>
     internal static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(2);
 
-    internal WriteKey Key { get; set; } = WriteKey.None();
+    // A longer request takes too long to encode on a thread that serves other nodes.
+    private const int ShortBytesMax = 4 << 10;
 
-    /// <summary>The longest wait for the write lock in a transaction, or zero for the default.</summary>
-    internal TimeSpan LockTimeout { get; set; }
+    // The write's whole way to the leader's queue must fit into the timeout.
+    private static readonly TimeSpan LockTimeoutMin = TimeSpan.FromMilliseconds(50);
+    private static readonly RequestFrame NoRequest = new(DriverOperation.None);
 
-    /// <summary>Applies the settings to a new transaction, which commits with the key of a later request.</summary>
-    internal SqlTransactionOptions ApplyTo(SqlTransactionOptions options) =>
-        options with
+    private volatile SqlTransaction? _transaction;
+
+    internal RequestFrame Request { get; set; } = NoRequest;
+
+    internal WriteKey Key { get; set; } = new(0, 0);
+
+    internal ReadConsistency Consistency =>
+        Request.Has(RequestOptions.Lease) ? ReadConsistency.Lease : ReadConsistency.Linearizable;
+
+    internal TimeSpan QueryTimeout =>
+        Request.QueryTimeout > TimeSpan.Zero && Request.QueryTimeout < SqlQuery.TimeCeiling
+            ? Request.QueryTimeout
+            : SqlQuery.TimeCeiling;
+
+    /// <summary>Releases the memory of the request, and of a transaction that has ended.</summary>
+    internal void EndRequest()
+    {
+        (Request, Key.DigestRequest) = (NoRequest, null);
+        _transaction = _transaction is { IsOpen: true } open ? open : null;
+    }
+
+    /// <summary>Rolls back the transaction, because a cancellation doesn't stop its statement. Thread-safe.</summary>
+    internal void Interrupt()
+    {
+        if (_transaction is { IsOpen: true } open)
+        {
+            // The connection's own rollback waits for this one.
+            _ = open.RollbackAsync().AsTask();
+        }
+    }
+
+    /// <summary>Runs a write outside a transaction.</summary>
+    internal ValueTask<SqlWritten> WriteAsync(SqlRequest request, CancellationToken cancellation) =>
+        Request.LockTimeout > TimeSpan.Zero && database.Machine?.Transactions.WriteLock?.Status.Holder is not null
+            ? WriteBehindLockAsync(request, cancellation)
+            : database.ExecuteNumberedAsync(request, Key.NextWrite, cancellation);
+
+    /// <summary>Begins a transaction, which commits with the key of this request or of a later one.</summary>
+    /// <exception cref="UnknownOutcomeException">Another copy of the request has already committed.</exception>
+    internal async ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation)
+    {
+        options = options with
         {
             IdleMax = IdleMax,
-            LockTimeout = LockTimeout,
+            LockTimeout = Request.LockTimeout,
+            UsesLease = Request.Has(RequestOptions.Lease),
+            IsServed = Request.Sql.Length + Request.Values.Length <= ShortBytesMax,
             NumberCommit = () => Key.NextCommit(),
         };
+        WriteKey key = Key;
+        if (!key.CoversWholeTransaction || options.IsReadOnly)
+        {
+            return _transaction = await database.BeginAsync(options, cancellation);
+        }
+
+        // A proxy may repeat a request. The session would discard the second commit, but the statements before that
+        // commit would see the first copy's changes, and return other results.
+        key.HasBegun = true;
+        SqlTransaction transaction = _transaction = await database.BeginAsync(options, cancellation);
+        bool isNew = false;
+        try
+        {
+            key.IsRepeated = await group.Sessions.IsSettledAsync(key.PeekCommit(), cancellation);
+            isNew = !key.IsRepeated;
+            return isNew ? transaction : throw new UnknownOutcomeException("The request was repeated.", default);
+        }
+        finally
+        {
+            await (isNew ? default : transaction.RollbackAsync());
+        }
+    }
+
+    // The leader rejects a write whose deadline passes in its queue. A write that has started continues.
+    private async ValueTask<SqlWritten> WriteBehindLockAsync(SqlRequest request, CancellationToken cancellation)
+    {
+        TimeSpan timeout = Request.LockTimeout > LockTimeoutMin ? Request.LockTimeout : LockTimeoutMin;
+        WriteOptions number = default;
+        try
+        {
+            return await database.ExecuteNumberedAsync(
+                request,
+                () => (number = Key.NextWrite()) with { Timeout = timeout },
+                cancellation
+            );
+        }
+        catch (RejectedException rejected) when (rejected.Reason == RejectReason.TimedOut)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status503ServiceUnavailable,
+                "database is locked: timed out waiting for a transaction that holds the write lock; retry the write"
+            )
+            {
+                Code = LockTimedOut,
+            };
+        }
+        catch (UnknownOutcomeException unknown) when (!unknown.IsAnswerLost && !unknown.IsForgotten)
+        {
+            try
+            {
+                return await database.ExecuteNumberedAsync(request, () => number, cancellation);
+            }
+            catch (Exception failure) when (failure is GraftException or RequestRefusedException)
+            {
+                // The rejection of this attempt says nothing about the first one.
+                throw new UnknownOutcomeException(unknown.Message, unknown.Write);
+            }
+        }
+    }
 }

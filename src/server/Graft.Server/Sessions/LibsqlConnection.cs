@@ -38,6 +38,9 @@ internal sealed class LibsqlConnection(
     /// <inheritdoc cref="SqlConnection.IsAborted"/>
     internal bool IsAborted => _connection.IsAborted;
 
+    /// <inheritdoc cref="SqlConnection.HasBegunOnNode"/>
+    internal bool HasBegunOnNode => _connection.HasBegunOnNode;
+
     internal ConnectionMemory Memory => _connection.Memory;
 
     private ConnectionFuture AfterRequest => IsClosing ? ConnectionFuture.OneShot : ConnectionFuture.Continues;
@@ -146,11 +149,22 @@ internal sealed class LibsqlConnection(
 
     public void ResumeFrom(PortableState state) => state.CopyTo(Memory);
 
+    /// <inheritdoc cref="SqlConnection.BeginAsync"/>
+    internal ValueTask<SqlFailure?> BeginAsync(TransactionMode mode, CancellationToken cancellation) =>
+        _connection.BeginAsync(mode, cancellation);
+
+    /// <inheritdoc cref="SqlConnection.AbortAsync"/>
+    internal ValueTask AbortAsync() => _connection.AbortAsync();
+
     /// <summary>Divides a script into parts, each of which commits at most once, with its last statement.</summary>
-    internal IEnumerable<string> SplitAtCommits(SqlStatement script)
+    /// <param name="script">The script.</param>
+    /// <param name="assumesForeignKeys">Whether to treat foreign keys as on until the script turns them off.</param>
+    /// <returns>The sizes of the parts in bytes.</returns>
+    internal IEnumerable<int> SplitAtCommits(ReadOnlyMemory<byte> script, bool assumesForeignKeys)
     {
-        ConnectionStatement[] all = [.. script.Split().Select(ConnectionStatement.Of)];
+        ConnectionStatement[] all = [.. SqlStatement.FromUtf8(script).Split().Select(ConnectionStatement.Of)];
         (PragmaFlags pragmas, bool isOpen, bool hasBegin) = (Memory.Pragmas, !IsAutocommit, false);
+        pragmas &= assumesForeignKeys ? ~PragmaFlags.ForeignKeysOff : pragmas;
         for (int start = 0, at = 0; at < all.Length; )
         {
             StatementInfo info = all[at].Info;
@@ -167,10 +181,25 @@ internal sealed class LibsqlConnection(
             };
             if (!isOpen || at == all.Length)
             {
-                yield return string.Concat(all[start..at].Select(static each => each.Statement.Sql));
+                int size = at == all.Length ? script.Length : MeasureStatements(script.Span, at - start);
+                yield return size;
+                script = script[size..];
                 start = at;
             }
         }
+    }
+
+    // Returns the size of a script's first statements, with any empty statements between them.
+    private static int MeasureStatements(ReadOnlySpan<byte> script, int count)
+    {
+        int size = 0;
+        while (count > 0)
+        {
+            size += StatementEnd.Find(script[size..], out bool isEmpty);
+            count -= isEmpty ? 0 : 1;
+        }
+
+        return size;
     }
 
     // The protocol has no errors of a whole request, so a rejection becomes the error of the first statement.
@@ -226,14 +255,18 @@ internal sealed class LibsqlConnection(
     private static bool IsRebuild(StatementInfo first, PragmaFlags pragmas) =>
         first.CreatesTemporary || (pragmas & (PragmaFlags.ForeignKeysOff | PragmaFlags.WritableSchema)) != 0;
 
-    private async ValueTask<SqlResponse> RunAsync(
+    /// <summary>Runs classified statements in one request. See <see cref="SqlConnection.ExecuteAsync"/>.</summary>
+    internal async ValueTask<SqlResponse> RunAsync(
         ConnectionStatement[] statements,
         ExecutionOptions options,
         CancellationToken cancellation
     )
     {
-        // An atomic request may be the corrected form of a rebuild that failed.
-        string? single = IsAutocommit && !options.HasFlag(ExecutionOptions.Atomic) ? statements[0].Statement.Sql : null;
+        // An atomic request may be the corrected form of a rebuild that failed. A driver stops at an error.
+        string? single =
+            driver is null && IsAutocommit && !options.HasFlag(ExecutionOptions.Atomic)
+                ? statements[0].Statement.Sql
+                : null;
         if (single is not null && _missingCopies.Validate(single) is { } refusal)
         {
             return SqlResponse.Of(refusal);

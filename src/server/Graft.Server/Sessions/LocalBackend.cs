@@ -29,23 +29,24 @@ internal sealed class LocalBackend(
         }
 
         // Limit only the result's size, not its rows, because Hrana gives clients no way to raise a row limit.
-        query = query with { User = caller.AccountName, Asker = asker, RowsMax = int.MaxValue };
+        query = query with
+        {
+            User = caller.AccountName,
+            Asker = asker,
+            RowsMax = int.MaxValue,
+            AnswerBytesMax = isStreamed ? int.MaxValue : query.AnswerBytesMax,
+            TimeMax = driver?.QueryTimeout ?? query.TimeMax,
+        };
+        ReadConsistency consistency = driver?.Consistency ?? ReadConsistency.Linearizable;
         if (isStreamed)
         {
-            query = query with { AnswerBytesMax = int.MaxValue };
-            SqlStream stream = await database.StreamAsync(query, ReadConsistency.Linearizable, default, cancellation);
+            SqlStream stream = await database.StreamAsync(query, consistency, default, cancellation);
             return await SqlResponse.ReadAsync(stream, cancellation);
         }
 
         SqlRead read = lease is not null
             ? await lease.ReadAsync(database, query, cancellation)
-            : await database.QueryAsync(
-                query,
-                () => query.AnswerBytesMax,
-                ReadConsistency.Linearizable,
-                default,
-                cancellation
-            );
+            : await database.QueryAsync(query, () => query.AnswerBytesMax, consistency, default, cancellation);
         return new SqlResponse(read.Answer);
     }
 
@@ -63,7 +64,7 @@ internal sealed class LocalBackend(
         }
 
         request = request with { AnswerBytesMax = Math.Min(request.AnswerBytesMax, WriteKey.ResultBytesMax) };
-        return (await database.ExecuteNumberedAsync(request, driver.Key.NextWrite, cancellation)).Answer;
+        return (await driver.WriteAsync(request, cancellation)).Answer;
     }
 
     public async ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation)
@@ -76,7 +77,11 @@ internal sealed class LocalBackend(
             RunLockWait = waiter is null ? null : waiter.WaitAsync,
             Disconnected = waiter?.Disconnected ?? CancellationToken.None,
         };
-        options = driver?.ApplyTo(options) ?? options;
+        if (driver is not null)
+        {
+            return await driver.BeginAsync(options, cancellation);
+        }
+
         if (!options.TakesWriteLock || waiter is null)
         {
             return await database.BeginAsync(options, cancellation);

@@ -12,8 +12,11 @@ namespace Graft.Server;
 /// <param name="number">The driver's number for the request.</param>
 internal sealed class WriteKey(ulong session, ulong number)
 {
-    /// <summary>The highest number, which a JavaScript client can still represent.</summary>
-    internal const ulong NumberMax = 1UL << 53;
+    /// <summary>The code of the error for a write without a key.</summary>
+    internal const string Required = "KEY_REQUIRED";
+
+    /// <summary>The code of the error for a second commit with one key.</summary>
+    internal const string Used = "KEY_USED";
 
     /// <summary>
     /// The limit on the result of an autocommit write, a little below what a session stores. A write with a larger
@@ -39,14 +42,20 @@ internal sealed class WriteKey(ulong session, ulong number)
     /// <summary>Whether a statement that used the key has completed, and so may have taken effect.</summary>
     internal bool IsSpent { get; private set; }
 
+    /// <summary>Whether the request may both begin a transaction and commit it.</summary>
+    internal bool CoversWholeTransaction { get; set; }
+
+    /// <summary>Whether the request has tried to begin such a transaction.</summary>
+    internal bool HasBegun { get; set; }
+
+    /// <summary>Whether another copy of the request has used the number for that transaction's commit.</summary>
+    internal bool IsRepeated { get; set; }
+
     /// <summary>The IDs of all possible attempts. At most one of them takes effect.</summary>
     internal IEnumerable<WriteId> Attempts =>
         Enumerable.Range(0, (int)AttemptsMax).Select(attempt => new WriteId(default, session, First + (ulong)attempt));
 
     private ulong First => number * AttemptsMax;
-
-    /// <summary>Creates a key that permits no write.</summary>
-    internal static WriteKey None() => new(0, 0);
 
     /// <summary>Returns whether one of the <see cref="Attempts"/> is a transaction's commit.</summary>
     internal static bool IsCommit(WriteId attempt) => attempt.Sequence % AttemptsMax >= FirstCommit;
@@ -62,6 +71,10 @@ internal sealed class WriteKey(ulong session, ulong number)
             RequestDigest = DigestRequest?.Invoke() ?? RequestDigest.Commit,
         };
 
+    /// <summary>Returns the number of <see cref="NextCommit"/> without using it.</summary>
+    internal WriteOptions PeekCommit() =>
+        _next < AttemptsMax ? new() { Session = session, Sequence = First + Math.Max(_next, FirstCommit) } : default;
+
     /// <summary>Called when a statement has completed, successfully or with a SQL error.</summary>
     internal void EndStatement() => IsSpent = IsUsed;
 
@@ -71,7 +84,7 @@ internal sealed class WriteKey(ulong session, ulong number)
         {
             throw new RequestRefusedException("nothing was written, because the request has no key; send it with a key")
             {
-                Code = "KEY_REQUIRED",
+                Code = Required,
             };
         }
 
@@ -82,7 +95,7 @@ internal sealed class WriteKey(ulong session, ulong number)
                     + "own request"
             )
             {
-                Code = "KEY_USED",
+                Code = Used,
             };
         }
 

@@ -125,6 +125,8 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData("POST", "/v3/cursor", """{"batch":{"steps":[]}}""", ".nrwbta")]
     [InlineData("POST", "/v3-protobuf/pipeline", "", ".nrwbta")]
     [InlineData("POST", "/v3-protobuf/cursor", "", ".nrwbta")]
+    [InlineData("GET", "/v4-graft", null, ".nrwbta")]
+    [InlineData("POST", "/v4-graft", "", ".nrwbta")]
     [InlineData("GET", "/v3-graft", null, "*nrwbta")]
     [InlineData("POST", "/v3-graft/pipeline", Pipeline, ".nrwbta")]
     [InlineData("POST", "/v3-graft/cursor", """{"batch":{"steps":[]}}""", ".nrwbta")]

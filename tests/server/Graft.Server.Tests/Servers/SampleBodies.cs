@@ -23,6 +23,8 @@ internal static class SampleBodies
                 $$"""{ {{json}} "requests":[{"type":"execute",{{statement}} }]}""",
             "/v3-protobuf/pipeline" => protobuf + Field(2, Field(2, Field(1, Field(1, sql)))),
             "/v3-protobuf/cursor" => protobuf + Field(2, Field(1, Field(2, Field(1, sql)))),
+            // With this padding, all bytes of the header are ASCII characters.
+            DriverPaths.Frames => Encoding.UTF8.GetString(FrameClient.Execute(sql.PadRight(256)).Encode()),
             _ => "",
         };
     }

@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Graft.Server.Tests;
 
-/// <summary>One connection of a client of <see cref="DriverApi"/>, without any retries.</summary>
+/// <summary>One connection of a client of <see cref="JsonDriverApi"/>, without any retries.</summary>
 internal sealed class TestDriver(SqliteServer server, (string, string)[] headers)
 {
     private string? _state;

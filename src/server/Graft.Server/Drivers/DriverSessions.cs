@@ -1,42 +1,77 @@
+using Graft.Sqlite;
+using Microsoft.AspNetCore.Http;
+
 namespace Graft.Server;
 
 /// <summary>Opens the sessions of drivers, and looks up the outcomes of their keys.</summary>
-internal sealed class DriverSessions(ClusterView cluster, ISqlDatabase database)
+internal sealed class DriverSessions(GraftGroup group, ISqlDatabase database)
 {
     private static readonly TimeSpan Lifetime = TimeSpan.FromHours(1);
 
-    private readonly OutcomeApi _outcomes = new(cluster, database);
+    /// <summary>Returns the result that a request had, from its stored results. A commit has none.</summary>
+    internal static SqlResult? Summarize(SqlAnswer stored) =>
+        stored.Results switch
+        {
+            [] => stored.Refusal,
+            [var only] => only,
+            _ => Total(stored),
+        };
+
+    /// <summary>Returns the first error of several statements, or else the total of their changes.</summary>
+    internal static SqlResult Total(SqlAnswer answer)
+    {
+        (long changes, long lastRowId) = (0, 0);
+        foreach (SqlResult result in answer.Results)
+        {
+            if (result is SqlFailure)
+            {
+                return result;
+            }
+
+            (long affected, long? rowId) = HranaWriter.ChangesOf(result);
+            (changes, lastRowId) = (changes + affected, rowId ?? lastRowId);
+        }
+
+        return (SqlResult?)answer.Refusal ?? new SqlChange(0, changes, lastRowId);
+    }
 
     /// <summary>Returns a new session, or null if the caller can't write to the database.</summary>
-    internal async ValueTask<ulong?> OpenAsync(RequestContext exchange)
+    internal async ValueTask<ulong?> OpenAsync(Caller caller, CancellationToken cancellationToken)
     {
-        if (exchange.Caller.Lacks(RequiredPermission.Writing) is not null)
+        if (caller.Lacks(RequiredPermission.Writing) is not null)
         {
             return null;
         }
 
         try
         {
-            await database.EnsureWritableAsync(default, exchange.Aborted);
+            await database.EnsureWritableAsync(default, cancellationToken);
         }
         catch (RequestRefusedException refusal) when (refusal.IsReadOnly)
         {
             return null;
         }
 
-        return await cluster.Group.Sessions.OpenForAsync(exchange.Caller.AccountName, Lifetime);
+        return await group.Sessions.OpenForAsync(caller.AccountName, Lifetime);
     }
 
     /// <inheritdoc cref="GroupSessions.Demand"/>
-    internal void Demand(WriteKey key, Caller caller) => cluster.Group.Sessions.Demand(key.Session, caller.AccountName);
+    internal void Demand(WriteKey key, Caller caller) => group.Sessions.Demand(key.Session, caller.AccountName);
 
     /// <summary>Fences all attempts of a key, which makes its outcome final.</summary>
     /// <returns>The outcome. An applied write has its statements' results or error, and a commit has none.</returns>
     /// <exception cref="UnknownOutcomeException">The lookup failed, and can be repeated.</exception>
-    internal async Task<WriteOutcome> ResolveAsync(RequestContext exchange, WriteKey key)
+    internal async Task<WriteOutcome> ResolveAsync(WriteKey key, Caller caller)
     {
-        exchange.Demand(RequiredPermission.Writing);
-        WriteOutcome[] attempts = await Task.WhenAll(key.Attempts.Select(each => ResolveAsync(exchange, key, each)));
+        if (caller.Lacks(RequiredPermission.Writing) is { } permission)
+        {
+            throw new RequestRefusedException(
+                StatusCodes.Status403Forbidden,
+                $"{caller.Name} lacks the permission {permission}"
+            );
+        }
+
+        WriteOutcome[] attempts = await Task.WhenAll(key.Attempts.Select(each => ResolveAsync(key, caller, each)));
         return Array.Find(attempts, static each => each.Answer is { Refusal: null }) is { } applied
                 ? applied with
                 {
@@ -47,12 +82,12 @@ internal sealed class DriverSessions(ClusterView cluster, ISqlDatabase database)
             : WriteOutcome.Rejected("The request had no effect, and never will.");
     }
 
-    private async Task<WriteOutcome> ResolveAsync(RequestContext exchange, WriteKey key, WriteId attempt)
+    private async Task<WriteOutcome> ResolveAsync(WriteKey key, Caller caller, WriteId attempt)
     {
         try
         {
-            Demand(key, exchange.Caller);
-            WriteOutcome outcome = await _outcomes.ResolveAsync(exchange, attempt, exchange.Timeout);
+            Demand(key, caller);
+            WriteOutcome outcome = await OutcomeApi.ResolveAsync(group, database, caller, attempt);
             return WriteKey.IsCommit(attempt) && outcome.Answer is { FirstFailure: null } commit
                 ? outcome with
                 {

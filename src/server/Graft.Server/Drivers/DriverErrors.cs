@@ -15,6 +15,32 @@ internal static class DriverErrors
     /// <summary>The request may have committed.</summary>
     internal const string UnknownOutcome = "OUTCOME_UNKNOWN";
 
+    /// <summary>Whether a failure is an expected one, and the connection is still open to receive the error.</summary>
+    internal static bool IsKnown(Exception failure, CancellationToken aborted) =>
+        HranaBatch.IsKnown(failure, aborted) || (failure is SqlFormatException && !aborted.IsCancellationRequested);
+
+    /// <summary>Returns the error for a failure that <see cref="IsKnown"/> accepts.</summary>
+    internal static HranaError Describe(Exception failure) =>
+        failure is SqlFormatException
+            ? new HranaError($"invalid request frame: {failure.Message}", HranaException.Malformed) { Cause = failure }
+            : HranaError.Of(failure);
+
+    /// <summary>Converts a result of <see cref="Convert"/> to the error that SQLite would report.</summary>
+    internal static SqlFailure ToFailure(HranaError error) =>
+        new(
+            SqlFailure.OfRequest,
+            error.SqliteCode
+                ?? error.Code switch
+                {
+                    StatementBinder.Invalid => ResultCode.Range,
+                    HranaException.Malformed or StatementBinder.Several or WriteKey.Used => ResultCode.Misuse,
+                    HranaException.NoDatabase => ResultCode.CannotOpen,
+                    Unavailable or SessionExpired or WriteKey.Required or Failures.KeyReused => ResultCode.Busy,
+                    _ => ResultCode.Error,
+                },
+            error.Message
+        );
+
     /// <summary>Converts an error.</summary>
     /// <param name="error">The error, as a libSQL client would receive it.</param>
     /// <param name="key">The request's key.</param>
@@ -22,7 +48,8 @@ internal static class DriverErrors
         error.Cause switch
         {
             HranaException { Code: "SQLITE_TOOBIG" } => AsSqlError(error, ResultCode.TooBig),
-            null or HranaException or RequestRefusedException { Code: not null } => error,
+            RequestRefusedException { Code: DriverSettings.LockTimedOut } => AsSqlError(error, ResultCode.Busy),
+            null or HranaException or RequestRefusedException { Code: not (null or "RESPONSE_TOO_LARGE") } => error,
             _ when key.IsSpent || (key.IsUsed && !HadNoEffect(error.Cause)) => error with { Code = UnknownOutcome },
             SessionExpiredException or RejectedException { Reason: RejectReason.SessionExpired } => error with
             {

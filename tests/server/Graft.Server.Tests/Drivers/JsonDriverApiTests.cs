@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Server.Tests;
 
 /// <summary>Tests Graft's additions to Hrana. A test simulates a lost response by ignoring it.</summary>
-public sealed class DriverApiTests(SecuredServer cluster) : IClassFixture<SecuredServer>, IAsyncLifetime
+public sealed class JsonDriverApiTests(SecuredServer cluster) : IClassFixture<SecuredServer>, IAsyncLifetime
 {
     private const string Count = "SELECT count(*) FROM t";
 
