@@ -6,7 +6,13 @@ namespace Graft.DataBench.Comparison;
 /// <param name="Elapsed">The time from the first request to the last response.</param>
 /// <param name="ProcessorTime">The CPU time of all nodes, including their idle work.</param>
 /// <param name="Retries">The number of transactions that failed.</param>
-internal sealed record Measurement(double[] Latencies, long Operations, TimeSpan Elapsed, TimeSpan ProcessorTime, int Retries)
+internal sealed record Measurement(
+    double[] Latencies,
+    long Operations,
+    TimeSpan Elapsed,
+    TimeSpan ProcessorTime,
+    int Retries
+)
 {
     internal double PerSecond => Operations / Elapsed.TotalSeconds;
 }
