@@ -21,12 +21,17 @@ internal sealed class AfterEventWork
     /// <summary>Whether the event's thread is running work that may call the application, such as an applier.</summary>
     internal bool MayCallApplication { get; set; }
 
+    /// <summary>Whether the running work item is about to return, so that another may wait for it.</summary>
+    internal bool AcceptsFollowUp { private get; set; }
+
+    internal bool HasNext => _next is not null;
+
     internal bool HasOpenBatch => _next is IBatchWork { MayWait: true };
 
     internal bool TryAdd(IThreadPoolWorkItem work)
     {
         // While the application's code is running, nothing guarantees that this thread returns soon.
-        if (_next is not null || _isRunning)
+        if (_next is not null || (_isRunning && !AcceptsFollowUp))
         {
             return false;
         }
@@ -44,6 +49,7 @@ internal sealed class AfterEventWork
     /// <summary>Hands the waiting work item, if any, to another thread.</summary>
     internal void PassOn()
     {
+        AcceptsFollowUp = false;
         if (_next is not { } work)
         {
             return;
@@ -69,7 +75,7 @@ internal sealed class AfterEventWork
             // The event may have run application code that left a context on this thread.
             ExecutionContext.Restore(_clean);
             SynchronizationContext.SetSynchronizationContext(null);
-            (_next, _isRunning) = (null, true);
+            (_next, _isRunning, AcceptsFollowUp) = (null, true, false);
             work.Execute();
             TryLeave();
         }

@@ -47,6 +47,9 @@ internal static class InlineWork
     /// <summary>Whether the current thread has deferred work pending.</summary>
     internal static bool IsWaiting => _gathered is { IsEmpty: false };
 
+    /// <summary>Whether the current thread is handling a connection event, and has no further work queued.</summary>
+    internal static bool IsEndOfEvent => IsServing && !IsWaiting && _afterEvent is not { HasNext: true };
+
     /// <summary>
     /// Starts a gathering scope: <c>using (InlineWork.Gather()) { … }</c>. The gathered work runs when the outermost
     /// scope ends.
@@ -127,6 +130,12 @@ internal static class InlineWork
     /// may take long.
     /// </summary>
     internal static void PassOnAfterEvent() => _afterEvent?.PassOn();
+
+    /// <summary>
+    /// Lets <see cref="TryAddAfterEvent"/> queue work behind the work that is running, which must either return soon
+    /// or call <see cref="PassOnAfterEvent"/>.
+    /// </summary>
+    internal static void AcceptFollowUp() => _afterEvent?.AcceptsFollowUp = true;
 
     /// <summary>Runs the work that <see cref="TryAddAfterEvent"/> has deferred.</summary>
     internal static void RunAfterEvent() => _afterEvent?.Run();

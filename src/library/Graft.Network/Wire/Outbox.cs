@@ -25,6 +25,10 @@ internal sealed class Outbox
     private const int KeptBytesMax = 512 << 10;
     private const int NoFrame = -1;
 
+    // A write often yields the CPU to its receiver, whose next request another thread serves before the write returns.
+    // An event's thread also sends such responses, up to this many writes, because waking a thread takes longer.
+    private const int InlineWritesMax = 16;
+
     // Fits in any socket's send buffer, including the overhead of TLS.
     private const int UnreadBytesMax = 4 << 10;
 
@@ -274,6 +278,7 @@ internal sealed class Outbox
     /// <returns>The error message, or null after <see cref="Close"/>.</returns>
     internal async Task<string?> RunAsync(PipeWriter output)
     {
+        int inlineWrites = 0;
         try
         {
             while (true)
@@ -295,7 +300,8 @@ internal sealed class Outbox
 
                     EndWrite();
                     OnSpaceFreed?.Invoke();
-                    if ((_signal.IsInline || InlineWork.IsWaiting) && HasFrames)
+                    bool mayStay = InlineWork.IsEndOfEvent && ++inlineWrites < InlineWritesMax;
+                    if (!mayStay && (_signal.IsInline || InlineWork.IsWaiting) && HasFrames)
                     {
                         await LeaveBorrowedThreadAsync();
                     }
@@ -307,6 +313,7 @@ internal sealed class Outbox
                 else
                 {
                     await _signal.WaitAsync();
+                    inlineWrites = 0;
                 }
             }
         }

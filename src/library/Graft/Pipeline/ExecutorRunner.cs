@@ -243,6 +243,7 @@ internal sealed class ExecutorRunner
         {
             while (TakeNext() is { } job)
             {
+                InlineWork.PassOnAfterEvent();
                 Advance(job);
                 if (Interlocked.Exchange(ref _isReportRequested, false))
                 {
@@ -254,7 +255,9 @@ internal sealed class ExecutorRunner
             _crashes.End();
             Volatile.Write(ref _isReportRequested, false);
 
-            // The report may run the group's turn on this thread, and that turn may add jobs.
+            // The report may run the group's turn on this thread, and that turn may add jobs. It may also grant
+            // the write lock, whose new holder then continues on this thread.
+            InlineWork.AcceptFollowUp();
             _report();
         } while (!TryBecomeIdle());
     }

@@ -45,6 +45,9 @@ internal sealed class OpenTransaction(
     private int _users = 1;
     private TrackedWork? _work;
 
+    // A queue that has never held a chunk has nothing to dispose, and serves the next call.
+    private ResultChunks? _unusedChunks;
+
     /// <summary>Creates the error for a transaction that has lost its fork and must be retried.</summary>
     /// <param name="detail">Additional information for the message.</param>
     internal static SqlFailure Gone(string detail = "") =>
@@ -200,13 +203,13 @@ internal sealed class OpenTransaction(
     /// <inheritdoc cref="CallAsync(byte[], TimeSpan, CancellationToken)"/>
     internal async ValueTask<EncodedRead> RunAsync(byte[] call, TimeSpan timeLimit, CancellationToken cancellation)
     {
-        ResultChunks chunks = manager.NewChunks();
+        ResultChunks chunks = Interlocked.Exchange(ref _unusedChunks, null) ?? manager.NewChunks();
         try
         {
             ReadOnlyMemory<byte> last = await CallAsync(call, timeLimit, chunks, cancellation);
             if (!chunks.IsLarge && last.Length <= PagedResult.PartBytesMax)
             {
-                chunks.Dispose();
+                Volatile.Write(ref _unusedChunks, chunks);
                 return new EncodedRead(last, Stream: null, BeganAt);
             }
 

@@ -76,6 +76,27 @@ public sealed class EncodedCallTests
             }
         );
 
+    [Fact]
+    public void A_holder_without_writes_in_flight_forks_only_to_keep_what_it_has_read() =>
+        Play(
+            async (_, at) =>
+            {
+                SqliteDatabase leader = at("a");
+
+                SqlTransaction writer = await leader.BeginAsync(Locking);
+                await RunAsync(writer, Add);
+                await writer.CommitAsync();
+                int forksOfWriter = leader.Machine.ForkCount;
+                await using SqlTransaction reader = await leader.BeginAsync(Locking);
+                string before = await RunAsync(reader, Read);
+                await WriteAsync(leader, Add);
+
+                Assert.Equal(0, forksOfWriter);
+                Assert.Equal(("1", "1"), (before, await RunAsync(reader, Read)));
+                Assert.Equal("2", await QueryAsync(leader, Read));
+            }
+        );
+
     [Theory]
     [InlineData("a")]
     [InlineData("b")]

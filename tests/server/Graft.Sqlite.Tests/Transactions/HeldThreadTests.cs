@@ -62,6 +62,36 @@ public sealed class HeldThreadTests
         Assert.Equal("11", others.Result);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Work_that_a_job_starts_follows_on_its_thread_unless_the_job_continues(bool continues)
+    {
+        using var first = new SqliteWorker("first", inline: false);
+        using var second = new SqliteWorker("second", inline: false);
+        var threads = new Thread?[2];
+
+        await ServeAsync(async () =>
+        {
+            Task followUp = Task.CompletedTask;
+            await first.RunForClientAsync(() =>
+            {
+                threads[0] = Thread.CurrentThread;
+                InlineWork.AcceptFollowUp();
+                followUp = second.RunForClientAsync(() => threads[1] = Thread.CurrentThread);
+                if (continues)
+                {
+                    InlineWork.PassOnAfterEvent();
+                    Block(followUp);
+                }
+            });
+            await followUp;
+            return true;
+        });
+
+        Assert.Equal(!continues, threads[0] == threads[1]);
+    }
+
     [Fact]
     public async Task A_worker_runs_the_query_of_a_thread_that_has_other_work()
     {
