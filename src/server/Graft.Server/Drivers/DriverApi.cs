@@ -118,7 +118,8 @@ internal sealed class DriverApi(
         Func<DriverConnection, ValueTask<T>> run
     )
     {
-        DriverConnection connection = taken ?? new DriverConnection(database, HranaClient.Of(exchange));
+        DriverConnection connection = taken
+            ?? new DriverConnection(database, HranaClient.Of(exchange)) { UsesPost = true };
         Interlocked.Increment(ref _posts);
         try
         {

@@ -33,6 +33,9 @@ internal sealed class DriverConnection : IAsyncDisposable
 
     internal HranaClient Client { get; }
 
+    /// <summary>Whether the requests arrive by <c>POST</c>, which a proxy may repeat.</summary>
+    internal bool UsesPost { get; init; }
+
     /// <summary>The token that the next request needs to continue the transaction.</summary>
     internal TransactionToken Token { get; private set; }
 

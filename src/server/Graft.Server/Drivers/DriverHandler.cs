@@ -230,14 +230,13 @@ internal static class DriverHandler
                 && !connection.IsInTransaction
                 && (mayCommit || code != ResultCode.Constraint)
             );
-        await (isLost ? connection.RollbackAsync() : default);
 
-        // The request may have waited for, or conflicted with, a copy of itself that a proxy has sent.
-        return (
-            key.HasBegun && code == ResultCode.Busy && !connection.IsInTransaction
-                ? await ResolveAsync(connection, request, key)
-                : null
-        ) ?? ResponseFrame.Error(isLost ? DriverAction.RestartTransaction : DriverAction.Fail, failure);
+        // The request may have waited for, or conflicted with, a copy of itself that a proxy has sent. The lookup must
+        // first end the transaction that a script has left open.
+        bool mayBeCopy = key.HasBegun && code == ResultCode.Busy;
+        await (isLost || (mayBeCopy && connection.UsesPost) ? connection.RollbackAsync() : default);
+        return (mayBeCopy && !connection.IsInTransaction ? await ResolveAsync(connection, request, key) : null)
+            ?? ResponseFrame.Error(isLost ? DriverAction.RestartTransaction : DriverAction.Fail, failure);
     }
 
     // Returns the response for an exception.
