@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NoReturn, TypeVar, cast, overload
 
 from . import _target
+from ._client import Client
 from ._cursor import Cursor
 from ._errors import UnknownOutcomeError
 from ._executor import Executor
-from ._stream import Stream
 
 LEGACY_TRANSACTION_CONTROL = -1
 
@@ -44,9 +44,9 @@ class Connection:
     """A connection to a Graft cluster, like `sqlite3.Connection`.
 
     `database` is a URL such as `graft://user:password@node1:8080,node2:8080/shop?ca=ca.pem`. The URL's options can
-    also be keyword arguments: `host`, `user`, `password`, `token`, `tls`, `ca`, `cert`, `key`, `failover_timeout` and
-    `foreign_keys`. `timeout` limits a transaction's wait for the write lock, in seconds. `cached_statements` and `uri`
-    are ignored.
+    also be keyword arguments: `host`, `user`, `password`, `token`, `tls`, `ca`, `cert`, `key`, `failover_timeout`,
+    `query_timeout`, `consistency` and `foreign_keys`. `timeout` limits the wait for the write lock, in seconds.
+    `cached_statements` and `uri` are ignored.
     """
 
     Warning = sqlite3.Warning
@@ -77,11 +77,11 @@ class Connection:
         **options: Any,
     ) -> None:
         self._executor = None
-        stream = Stream(_target.parse(database, options), timeout)
-        executor = Executor(stream)
+        client = Client(_target.parse(database, options), timeout)
+        executor = Executor(client)
         executor.isolation_level = _parse_isolation_level(isolation_level)
         executor.autocommit = _parse_autocommit(autocommit)
-        stream.open()
+        client.open()
 
         self.row_factory: Callable[..., Any] | None = None
         self.text_factory: Callable[[bytes], Any] = str
@@ -214,7 +214,7 @@ class Connection:
         # A copy would use the same keys for different writes.
         raise TypeError(f"cannot pickle {type(self).__name__!r} object")
 
-    def _check(self, *, any_thread: bool = False) -> Executor:
+    def _check(self, any_thread: bool = False) -> Executor:
         if self._executor is None:
             raise sqlite3.ProgrammingError("Base Connection.__init__ not called.")
         if not any_thread and self._thread not in (None, threading.get_ident()):

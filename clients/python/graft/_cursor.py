@@ -7,16 +7,20 @@ from collections.abc import Callable, Iterable, Iterator
 from itertools import islice
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._rows import Description, RowReader
+from ._frames import RESULT_LOST, Frame
+from ._rows import Description, RowReader, plain_reader
 from ._spool import Spool
 from ._statement import parse
-from ._values import bind
+from ._values import Value, bind
 
 if TYPE_CHECKING:
     from ._connection import Connection
     from ._executor import Executor
 
 _Cursor = TypeVar("_Cursor", bound="Cursor")
+
+_NO_ROWS: Iterator[tuple[Value, ...]] = iter(())
+_RECURSION = "Recursive use of cursors not allowed."
 
 
 class Cursor:
@@ -31,47 +35,69 @@ class Cursor:
     def __init__(self, connection: Connection, /) -> None:
         if not hasattr(connection, "_executor"):
             raise TypeError(f"Cursor() argument 1 must be graft.Connection, not {type(connection).__name__}")
-        self._check_idle()
+        if self._is_busy:
+            raise sqlite3.ProgrammingError(_RECURSION)
         self.connection = connection
         self.arraysize = 1
         self.description: Description | None = None
         self.lastrowid: int | None = None
         self.rowcount = -1
         self.row_factory: Callable[..., Any] | None = None
-        self._result: tuple[Spool, RowReader] | None = None
+        self._reader: RowReader | None = None
+        # The decoded rows of the current frame, and the frames from `_next_frame` on.
+        self._rows = _NO_ROWS
+        self._needs_conversion = False
+        self._spool: Spool | None = None
+        self._next_frame = 0
         self._is_closed = False
         self._is_initialized = True
 
     def execute(self: _Cursor, sql: str, parameters: Any = (), /) -> _Cursor:
         """Runs one statement, with a sequence of values for `?`, or a dict for named parameters."""
-        executor = self._begin_statement()
+        executor = self._check()
+        self.description, self.rowcount, self._rows, self._spool = None, -1, _NO_ROWS, None
         try:
             self._is_busy = True
             statement = parse(sql)
-            response = executor.execute(statement, bind(statement, parameters))
+            if statement.parameters is None and isinstance(parameters, dict):
+                executor.describe(statement)
+            count, values = bind(parameters, statement.parameters)
+            response = executor.execute(statement, count, values)
         finally:
             self._is_busy = False
 
-        if statement.keyword is not None:
-            self.lastrowid = response.rowid
+        if response is None:
+            self.lastrowid = self.lastrowid if statement.is_empty else executor.last_rowid
+            return self
+        self.lastrowid = response.last_rowid
         if statement.is_dml:
-            self.rowcount = -1 if response.is_result_lost else response.changes
-            self.lastrowid = None if response.is_result_lost else self.lastrowid
-        if response.columns:
-            reader = RowReader(response.columns, self.connection._detect_types)
-            self._result = response.rows, reader
+            if response.flags & RESULT_LOST:
+                self.lastrowid = None
+            else:
+                self.rowcount = response.changes
+        if columns := response.columns:
+            detect_types = self.connection._detect_types
+            reader = self._reader = RowReader(columns, detect_types) if detect_types else plain_reader(columns)
+            if response.spool is None:
+                self._rows, self._needs_conversion = reader.decode(response)
+            else:
+                self._spool, self._next_frame = response.spool, 0
             self.description = reader.description
         return self
 
     def executemany(self: _Cursor, sql: str, parameters: Iterable[Any], /) -> _Cursor:
-        """Runs a write for each item of `parameters`. The items are sent in batches."""
-        executor = self._begin_statement()
+        """Runs a write for each item of `parameters`. The items are sent in batches.
+
+        If a batch fails, the exception's list `unexecuted` contains the items that were read, but didn't run.
+        """
+        executor = self._check()
+        self.description, self.rowcount, self._rows, self._spool = None, -1, _NO_ROWS, None
         try:
             self._is_busy = True
             statement = parse(sql)
             if not statement.writes:
                 raise sqlite3.ProgrammingError("executemany() can only execute DML statements.")
-            changes = executor.execute_many(statement, (bind(statement, each) for each in parameters))
+            changes = executor.execute_many(statement, parameters)
         finally:
             self._is_busy = False
 
@@ -97,13 +123,21 @@ class Cursor:
         return list(islice(self, size if size >= 0 else None))
 
     def fetchall(self) -> list[Any]:
-        return list(self)
+        self._check()
+        if self.row_factory is not None or self.connection.text_factory is not str:
+            return list(self)
+        rows: list[Any] = []
+        while not self._needs_conversion:
+            rows += self._rows
+            if self._spool is None or not self._load_frame():
+                return rows
+        return rows + list(self)
 
     def close(self) -> None:
         if not self._is_initialized or not self._is_closed:
             self._check()
         self._is_closed = True
-        self._result = None
+        self._rows, self._spool = _NO_ROWS, None
 
     def setinputsizes(self, sizes: object, /) -> None:
         """Does nothing, as DB-API permits."""
@@ -116,33 +150,34 @@ class Cursor:
 
     def __next__(self) -> Any:
         self._check()
-        if self._result is None:
-            raise StopIteration
-        rows, reader = self._result
-        try:
-            self._is_busy = True
-            values = rows.take()
-            if values is None:
+        while (row := next(self._rows, None)) is None:
+            if not self._load_frame():
                 raise StopIteration
-            row = reader.convert(values, self.connection.text_factory)
-        finally:
-            self._is_busy = False
+        text_factory, reader = self.connection.text_factory, self._reader
+        assert reader
+        if self._needs_conversion or text_factory is not str:
+            try:
+                self._is_busy = True
+                row = reader.convert(row, text_factory)
+            finally:
+                self._is_busy = False
         return row if self.row_factory is None else reader.create(self.row_factory, self, row)
 
-    def _begin_statement(self) -> Executor:
-        executor = self._check()
-        self.description, self.rowcount, self._result = None, -1, None
-        return executor
+    def _load_frame(self) -> bool:
+        """Decodes the next frame of a large result. Returns False at its end."""
+        if self._spool is None or self._reader is None or self._next_frame == len(self._spool):
+            self._spool = None
+            return False
+        rows, needs_conversion = self._reader.decode(Frame(self._spool.read(self._next_frame)))
+        self._rows, self._needs_conversion, self._next_frame = rows, needs_conversion, self._next_frame + 1
+        return True
 
     def _check(self) -> Executor:
         if not self._is_initialized:
             raise sqlite3.ProgrammingError("Base Cursor.__init__ not called.")
         if self._is_closed:
             raise sqlite3.ProgrammingError("Cannot operate on a closed cursor.")
-        self._check_idle()
-        return self.connection._check()
-
-    def _check_idle(self) -> None:
         # An adapter, a converter or a generator of parameters might use the cursor that is calling it.
         if self._is_busy:
-            raise sqlite3.ProgrammingError("Recursive use of cursors not allowed.")
+            raise sqlite3.ProgrammingError(_RECURSION)
+        return self.connection._check()

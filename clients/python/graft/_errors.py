@@ -3,17 +3,20 @@
 import sqlite3
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import NamedTuple, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 from ._signals import is_from_handler
 
 ERROR = 1
 BUSY = 5
+INTERRUPT = 9
 FULL = 13
 CANTOPEN = 14
 TOOBIG = 18
 CONSTRAINT = 19
+MISUSE = 21
 AUTH = 23
+RANGE = 25
 BUSY_SNAPSHOT = 517
 CONSTRAINT_FOREIGNKEY = 787
 
@@ -52,8 +55,30 @@ _Error = TypeVar("_Error", bound=sqlite3.Error)
 class Key(NamedTuple):
     """Identifies a write, so that the cluster applies it at most once and can report its outcome."""
 
-    session: str
+    session: int
     number: int
+
+
+class NetworkError(Exception):
+    """The connection has failed, or its peer has violated the protocol. `__cause__` is the system's error, if any."""
+
+
+class NodeError(Exception):
+    """A node didn't serve a request, but another node might."""
+
+    def __init__(self, message: str, *, may_have_run: bool = False, is_temporary: bool = True) -> None:
+        super().__init__(message)
+        self.may_have_run = may_have_run
+        self.is_temporary = is_temporary
+
+
+class RefusedError(Exception):
+    """A node or a proxy has refused a request with an HTTP status, and would refuse it again."""
+
+    def __init__(self, error: sqlite3.Error, *, may_have_run: bool = False) -> None:
+        super().__init__(error)
+        self.error = error
+        self.may_have_run = may_have_run
 
 
 class TransactionLostError(sqlite3.OperationalError):
@@ -90,7 +115,7 @@ def with_code(error: _Error, code: int) -> _Error:
     return error
 
 
-def code_of(error: BaseException) -> int:
+def code_of(error: BaseException | None) -> int:
     """Returns the primary result code of an exception, or 0 if it has none."""
     return int(getattr(error, "sqlite_errorcode", 0)) & 0xFF
 
@@ -111,6 +136,14 @@ def unknown_outcome(key: Key, reason: object) -> UnknownOutcomeError:
     )
     error.key = key
     return with_code(error, ERROR)
+
+
+def add_unexecuted(error: sqlite3.Error, rows: list[Any], *, is_consumed: bool) -> None:
+    """Adds the attribute `unexecuted` to an error of `executemany`. Its message mentions consumed rows."""
+    vars(error)["unexecuted"] = rows
+    if rows and is_consumed:
+        count = "1 row that was" if len(rows) == 1 else f"{len(rows)} rows that were"
+        error.args = (f"{error}; this exception's list 'unexecuted' contains {count} read ahead, but didn't run",)
 
 
 def is_drivers(error: BaseException) -> bool:

@@ -5,36 +5,51 @@ import os
 import sqlite3
 import threading
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable
+from contextlib import nullcontext
 from dataclasses import dataclass, field
-from typing import Concatenate, ParamSpec, TypeVar
+from itertools import accumulate, pairwise
+from typing import Any, TypeVar, cast
 
+from ._client import Client
 from ._errors import (
     BUSY,
     CONSTRAINT_FOREIGNKEY,
-    ERROR,
+    RANGE,
+    TOOBIG,
     Key,
-    PartialWriteError,
     UnknownOutcomeError,
+    add_unexecuted,
     code_of,
     commit_step,
     is_drivers,
 )
-from ._hrana import Request, Response, execute
+from ._frames import (
+    DEFERRED,
+    DESCRIBE,
+    EXECUTE,
+    EXECUTE_MANY,
+    IMMEDIATE,
+    RESULT_LOST,
+    SCRIPT,
+    SEPARATE,
+    SPLIT,
+    Frame,
+)
+from ._rows import read_column
 from ._signals import is_from_handler
 from ._statement import Statement
-from ._stream import Stream
-from ._values import Json
+from ._stream import Request
+from ._values import bind, wrong_count
 
 # The limits for one request of executemany.
 _BATCH_ROWS = 1000
 _BATCH_BYTES = 1 << 20
 
-# The server counts the SQL once for each row. A character has up to four bytes.
-_BATCH_SQL_LENGTH = 8 << 20
+# The server counts the SQL once for each row.
+_BATCH_SQL_BYTES = 8 << 20
 
-_Arguments = ParamSpec("_Arguments")
-_Result = TypeVar("_Result")
+_Method = TypeVar("_Method", bound=Callable[..., Any])
 
 
 @dataclass
@@ -42,8 +57,10 @@ class _Batch:
     """The progress of one call of executemany."""
 
     statement: Statement
-    rows: list[list[Json]] = field(default_factory=list)
+    rows: list[bytes] = field(default_factory=list)
     """The rows that haven't been sent yet."""
+    unexecuted: list[Any] = field(default_factory=list)
+    """The application's items that have been read, and haven't run."""
     size: int = 0
     completed: int = 0
     changes: int = 0
@@ -52,9 +69,10 @@ class _Batch:
     error: BaseException | None = None
     process: int = field(default_factory=os.getpid)
 
-    def record(self, rows: int, response: Response) -> None:
+    def record(self, rows: int, response: Frame) -> None:
+        del self.unexecuted[:rows]
         self.completed += rows
-        self.changes = -1 if response.is_result_lost or self.changes < 0 else self.changes + response.changes
+        self.changes = -1 if response.flags & RESULT_LOST or self.changes < 0 else self.changes + response.changes
 
 
 class _Turn:
@@ -66,16 +84,14 @@ class _Turn:
         self.is_taken = False
 
 
-def _exclusive(
-    method: Callable[Concatenate["Executor", _Arguments], _Result],
-) -> Callable[Concatenate["Executor", _Arguments], _Result]:
+def _exclusive(method: _Method) -> _Method:
     """Makes other threads wait for a method, and rejects a call that interrupts it in its own thread.
 
     This isn't a context manager, whose `__exit__` a signal handler's exception could skip.
     """
 
     @functools.wraps(method)
-    def run(self: "Executor", /, *arguments: _Arguments.args, **options: _Arguments.kwargs) -> _Result:
+    def run(self: "Executor", *arguments: object) -> object:
         # A forked child lacks the thread that may hold its parent's lock.
         process = os.getpid()
         turn = self._turns.get(process) or self._turns.setdefault(process, _Turn())
@@ -87,23 +103,28 @@ def _exclusive(
                 )
             try:
                 turn.is_taken = True
-                return method(self, *arguments, **options)
+                if self._stream.request is not None or self._client.process != process:
+                    self._client.recover()
+                return method(self, *arguments)
             finally:
                 turn.is_taken = False
 
-    return run
+    return cast(_Method, run)
 
 
 class Executor:
-    """Runs the statements of one connection. Threads take turns."""
+    """Runs the statements of one connection. Threads take turns.
 
-    def __init__(self, stream: Stream) -> None:
+    The generator of an executemany may use the connection, so each call first sends the pending rows.
+    """
+
+    def __init__(self, client: Client) -> None:
         self.isolation_level: str | None = None
         self.autocommit: bool | None = None
         """As in `sqlite3`, with None for its legacy transaction control, which `isolation_level` configures."""
         self.trace: Callable[[str], object] | None = None
-        self._last_rowid = 0
-        self._stream = stream
+        self._client = client
+        self._stream = client.stream
         self._pending: _Batch | None = None
         self._turns: dict[int, _Turn] = {}
 
@@ -114,46 +135,67 @@ class Executor:
             self._catch_up()
         return self._stream.in_transaction or self.autocommit is False
 
-    @_exclusive
-    def execute(self, statement: Statement, arguments: list[Json]) -> Response:
-        """Returns a response whose `rowid` is the connection's last one."""
-        self._prepare()
-        if statement.keyword is None:
-            return Response()
-        if statement.is_rollback and self._stream.in_transaction:
-            self._rollback()
-            return Response(rowid=self._last_rowid)
+    @property
+    def last_rowid(self) -> int:
+        return self._stream.last_rowid
 
-        begin = self._begin_before(statement)
-        may_commit = statement.may_commit if begin or self._stream.in_transaction else statement.writes
-        self._trace(statement.sql)
-        step = execute(statement.sql, arguments)
-        response = self._run(
-            begin, step, may_begin=statement.may_begin, may_commit=may_commit, is_cursor=statement.may_return_rows
-        )
-        if statement.has_returning and response.is_result_lost:
+    @_exclusive
+    def describe(self, statement: Statement) -> None:
+        """Fills in the statement's parameters."""
+        self._flush()
+        self._describe(statement)
+
+    @_exclusive
+    def execute(self, statement: Statement, count: int, values: bytes) -> Frame | None:
+        """Returns None if the statement is empty or a rollback."""
+        if self._pending is not None:
+            self._flush()
+        stream = self._stream
+        if statement.is_empty:
+            return None
+        if statement.is_rollback and stream.in_transaction:
+            self._rollback()
+            return None
+
+        if stream.transaction:
+            begin, may_commit = 0, statement.commits
+        else:
+            begin = self._begin_before(statement)
+            may_commit = statement.commits if begin else statement.writes
+        if self.trace is not None:
+            self._trace(statement.sql)
+        try:
+            response = self._client.run(Request(EXECUTE, statement.encoded, begin, may_commit, 1, count, values))
+        except sqlite3.InterfaceError as error:
+            if code_of(error) == RANGE and is_drivers(error) and (expected := len(self._describe(statement))) != count:
+                raise wrong_count(expected, count) from None
+            raise
+        if response.flags & RESULT_LOST and statement.may_have_returning:
             raise sqlite3.DatabaseError("the write was applied, but its RETURNING rows were lost in a failover")
-        response.rowid = self._last_rowid
         return response
 
-    def execute_many(self, statement: Statement, rows: Iterator[list[Json]]) -> int:
+    def execute_many(self, statement: Statement, parameters: Iterable[Any]) -> int:
         """Returns the number of changed rows. As in `sqlite3`, the rows before a failed one remain."""
-        batch = _Batch(statement)
+        batch, items = _Batch(statement), iter(parameters)
         try:
-            for row in rows:
-                self._add(batch, row)
-            batch.is_last = True
-        finally:
-            self._catch_up()
-        if batch.error:
-            raise batch.error
+            if statement.parameters is None:
+                self.describe(statement)
+            self._run_batches(batch, items)
+        except sqlite3.Error as error:
+            # The generator's own call of executemany may have raised the error.
+            if is_drivers(error) and "unexecuted" not in vars(error):
+                rows = batch.unexecuted if error is batch.error else []
+                # Reading a list consumes nothing, so its error keeps SQLite's message.
+                is_consumed = not isinstance(parameters, list | tuple)
+                add_unexecuted(error, rows + ([] if is_consumed else list(items)), is_consumed=is_consumed)
+            raise
         if batch.is_first:
             self._begin(statement)
         return batch.changes
 
     @_exclusive
     def execute_script(self, script: str) -> None:
-        self._prepare()
+        self._flush()
         # The commit of an open transaction counts as the first part.
         completed = 0
         if self.autocommit is None and self._stream.in_transaction:
@@ -162,21 +204,21 @@ class Executor:
             completed = 1
 
         # Each part commits at most once, so that a failover can't leave it partly applied.
-        parts = self._split(script, completed, joins=False)
+        parts = self._split(script.encode(), completed, joins=False)
         sent = completed
         while parts:
-            self._trace(parts[0])
+            self._trace(parts[0].decode())
             is_whole_call = not completed and len(parts) == 1
             was_open = self._stream.in_transaction
             try:
                 with commit_step(completed, sent + 1 - completed, "parts", is_whole_call=is_whole_call):
-                    self._run([], {"type": "sequence", "sql": parts[0]}, may_begin=True, may_commit=True)
+                    self._client.run(Request(SCRIPT, parts[0], may_commit=True))
             except sqlite3.IntegrityError as error:
                 is_open = was_open or self._stream.in_transaction
                 if is_open or not is_drivers(error) or vars(error)["sqlite_errorcode"] != CONSTRAINT_FOREIGNKEY:
                     raise
                 # Graft's check has rolled the part back. The statements after it may supply the missing parent rows.
-                joined = self._split("".join(parts), completed, joins=True)
+                joined = self._split(b"".join(parts), completed, joins=True)
                 if len(joined[0]) <= len(parts[0]):
                     raise
                 parts = joined
@@ -187,67 +229,81 @@ class Executor:
 
     @_exclusive
     def commit(self) -> None:
-        self._prepare()
+        self._flush()
         if not self.autocommit:
             self._commit()
 
     @_exclusive
     def rollback(self) -> None:
-        self._prepare()
-        if not self.autocommit or self._stream.has_failed:
+        self._flush()
+        if not self.autocommit or self._stream.failure:
             self._rollback()
 
     @_exclusive
     def set_isolation_level(self, level: str | None) -> None:
         if level is None and self.autocommit is None:
-            self._prepare()
+            self._flush()
             self._commit()
         self.isolation_level = level
 
     @_exclusive
     def set_autocommit(self, mode: bool | None) -> None:
         if mode:
-            self._prepare()
+            self._flush()
             self._commit()
         self.autocommit = mode
 
     @_exclusive
     def resolve(self, key: Key) -> bool:
-        self._prepare()
-        return self._stream.resolve(key)
+        self._flush()
+        return self._client.resolve(key)
 
     @_exclusive
     def close(self) -> None:
-        self._prepare()
-        self._stream.close()
+        self._flush()
+        self._client.close()
 
     @_exclusive
     def _catch_up(self) -> None:
-        self._prepare()
+        self._flush()
 
     @_exclusive
     def _begin(self, statement: Statement) -> None:
-        self._prepare()
-        for step in self._begin_before(statement):
-            self._run([], step, may_begin=True)
+        self._flush()
+        self._send_begin(statement)
+
+    def _run_batches(self, batch: _Batch, items: Iterable[Any]) -> None:
+        names = batch.statement.parameters
+        try:
+            for item in items:
+                # A generator may yield the same list or dict again with other values.
+                batch.unexecuted.append(item.copy() if type(item) in (list, dict) else item)
+                self._add(batch, bind(item, names)[1])
+            batch.is_last = True
+        finally:
+            self._catch_up()
+        if batch.error:
+            raise batch.error
 
     @_exclusive
-    def _add(self, batch: _Batch, row: list[Json]) -> None:
+    def _add(self, batch: _Batch, row: bytes) -> None:
         if self._pending is not batch:
-            self._prepare()
+            self._flush()
         if batch.error:
             raise batch.error
         self._pending = batch
         batch.rows.append(row)
-        for value in row:
-            batch.size += 32 + len(str(value.get("value") or value.get("base64")))
+        batch.size += len(row)
         count = len(batch.rows)
-        if count == _BATCH_ROWS or batch.size >= _BATCH_BYTES or count * len(batch.statement.sql) >= _BATCH_SQL_LENGTH:
-            self._prepare()
+        if (
+            count == _BATCH_ROWS
+            or batch.size >= _BATCH_BYTES
+            or count * len(batch.statement.encoded) >= _BATCH_SQL_BYTES
+        ):
+            self._flush()
 
-    def _prepare(self) -> None:
-        """Starts a turn. The generator of an executemany may be the caller, so its rows so far are sent first."""
-        self._stream.recover()
+    def _flush(self) -> None:
+        """Sends the pending rows of an executemany."""
         batch, self._pending = self._pending, None
         if batch and batch.process != os.getpid():
             batch.error = sqlite3.ProgrammingError("executemany() can't continue in a forked child")
@@ -263,91 +319,81 @@ class Executor:
                 batch.error = error
                 raise
 
+    def _describe(self, statement: Statement) -> tuple[str | None, ...]:
+        names = statement.parameters = tuple(read_column(self._client.run(Request(DESCRIBE, statement.encoded))))
+        return names
+
     def _commit(self) -> None:
         if self._stream.in_transaction:
             self._trace("COMMIT")
-            self._run([], execute("COMMIT"), may_commit=True)
+            self._client.run(Request(EXECUTE, b"COMMIT", 0, True, 1))
 
     def _rollback(self) -> None:
         if self._stream.in_transaction:
             self._trace("ROLLBACK")
-            self._stream.rollback()
+            self._client.rollback()
 
-    def _split(self, script: str, completed: int, *, joins: bool) -> deque[str]:
+    def _split(self, script: bytes, completed: int, *, joins: bool) -> deque[bytes]:
         """Divides a script at its commits.
 
         While foreign keys are off, the server joins statements into one commit, as a table rebuild needs. `sqlite3`
         commits each statement, so that happens only if `joins` is set, or if the script itself turns them off.
         """
-        step = {"type": "split", "sql": script}
-        begin = self._begin_before(None)
+        request = Request(SPLIT, script)
         with commit_step(completed, 0, "parts", is_whole_call=False):
-            if joins or begin or self._stream.in_transaction:
-                response = self._run(begin, step)
-            else:
-                request = Request([execute("PRAGMA foreign_keys=ON"), step], is_trial=True)
-                response = self._stream.run(request, may_commit=False)
-        return deque(response.fields["parts"])
+            self._send_begin(None)
+            request.flags = 0 if joins or self._stream.in_transaction else SEPARATE
+            sizes = read_column(self._client.run(request))
+        return deque(script[end - size : end] for size, end in zip(sizes, accumulate(sizes), strict=True))
 
-    def _begin_before(self, statement: Statement | None) -> list[Json]:
+    def _begin_before(self, statement: Statement | None) -> int:
         """Returns the implicit BEGIN, if any. It shares the statement's request."""
-        if self._stream.in_transaction:
-            return []
         if self.autocommit is False:
-            sql = "BEGIN"
-        elif self.autocommit is None and self.isolation_level is not None and statement and statement.is_dml:
-            sql = f"BEGIN {self.isolation_level}"
+            sql, begin = "BEGIN", DEFERRED
+        elif self.autocommit is None and (level := self.isolation_level) is not None and statement and statement.is_dml:
+            sql, begin = f"BEGIN {level}", IMMEDIATE if level in ("IMMEDIATE", "EXCLUSIVE") else DEFERRED
         else:
-            return []
+            return 0
+        if self._stream.in_transaction:
+            return 0
         self._trace(sql)
-        return [execute(sql)]
+        return begin
 
-    def _execute_batch(self, begin: list[Json], batch: _Batch, rows: list[list[Json]], *, is_whole_call: bool) -> None:
-        def commit(step: Json) -> None:
-            with commit_step(batch.completed, len(rows), "rows", is_whole_call=is_whole_call):
-                batch.record(len(rows), self._run([], step, may_commit=True))
+    def _send_begin(self, statement: Statement | None) -> None:
+        if begin := self._begin_before(statement):
+            self._client.run(Request(EXECUTE, b"BEGIN IMMEDIATE" if begin == IMMEDIATE else b"BEGIN", rows=1))
 
-        sql = batch.statement.sql
-        self._trace(sql)
-        step = {"type": "execute_many", "sql": sql, "rows": [{"args": row} for row in rows]}
-        if begin or self._stream.in_transaction:
-            batch.record(len(rows), self._run(begin, step))
-            return
+    def _execute_batch(self, begin: int, batch: _Batch, rows: list[bytes], *, is_whole_call: bool) -> None:
+        statement, count = batch.statement, len(rows)
+        commits = not (begin or self._stream.in_transaction)
+        # A single row runs as a statement, whose conflict clause decides what an error undoes.
+        operation = EXECUTE if count == 1 else EXECUTE_MANY
+        width = len(statement.parameters or ())
+        request = Request(operation, statement.encoded, begin, commits, count, width, b"".join(rows))
+        self._trace(statement.sql)
         try:
-            commit(step)
+            with commit_step(batch.completed, count, "rows", is_whole_call=is_whole_call) if commits else nullcontext():
+                batch.record(count, self._client.run(request))
             return
         except sqlite3.Error as error:
-            is_final = code_of(error) == BUSY or isinstance(error, UnknownOutcomeError | PartialWriteError)
-            if is_final or not is_drivers(error):
+            if not is_drivers(error):
+                raise
+            if isinstance(error, UnknownOutcomeError) or isinstance(error.__cause__, UnknownOutcomeError):
+                del batch.unexecuted[:count]
+                raise
+            failure = request.failure
+            if code_of(request.error) == BUSY or (failure is None and code_of(error) != TOOBIG):
+                raise
+            index = 0 if count == 1 else failure.count if failure else count
+            if count == 1 or not commits:
+                del batch.unexecuted[: index + 1 if index < count else 0]
                 raise
 
-        # Outside a transaction, a batch fails as a whole. Bisect it to commit the rows before the failed one.
-        if len(rows) == 1:
-            commit(execute(sql, rows[0]))
-            return
-        for half in (rows[: len(rows) // 2], rows[len(rows) // 2 :]):
-            self._execute_batch([], batch, half, is_whole_call=False)
-
-    def _run(
-        self,
-        begin: list[Json],
-        step: Json,
-        *,
-        may_begin: bool = False,
-        may_commit: bool = False,
-        is_cursor: bool = False,
-    ) -> Response:
-        request = Request([*begin, step], is_cursor, may_begin or bool(begin))
-        try:
-            response = self._stream.run(request, may_commit=may_commit)
-        except sqlite3.OperationalError as error:
-            # sqlite3 compiles a statement first, so invalid SQL begins no transaction.
-            if begin and code_of(error) == ERROR and is_drivers(error):
-                self._stream.rollback()
-            raise
-        if response.rowid is not None:
-            self._last_rowid = response.rowid
-        return response
+        # Outside a transaction, a batch fails as a whole. Divide it to commit the rows before the failed one.
+        # Without a later row to blame, as after the check of foreign keys at the commit, that takes a bisection.
+        bounds = {index, index + 1} if 0 < index < count else {1, count // 2}
+        for start, end in pairwise(sorted({0, *bounds, count})):
+            self._execute_batch(0, batch, rows[start:end], is_whole_call=False)
 
     def _trace(self, sql: str) -> None:
         if self.trace is not None:

@@ -1,18 +1,12 @@
-"""An HTTP/1.1 connection to one node.
+"""The parser of HTTP/1.1 responses.
 
 `http.client` doesn't fit: its reads can't resume after a timeout, and it discards a signal handler's `ValueError`.
 """
 
 import re
-import ssl
 from collections.abc import Callable, Iterator
 
-from . import _socket
-from ._socket import NODE_TIMEOUT, Address, NetworkError, Socket
-from ._target import Host
-
-# While a response is pending, the node is probed at this interval, in seconds.
-PROBE_INTERVAL = 2.0
+from ._errors import NetworkError
 
 _HEAD_BYTES_MAX = 1 << 16
 _STATUS = re.compile(r"HTTP/1\.(\d) (\d{3}) ?(.*)", re.ASCII)
@@ -28,7 +22,7 @@ class Reply:
         self._buffer = b""
         self._offset = 0
         self.status = 100
-        while self.status < 200:
+        while self.status < 200 and self.status != 101:
             if not (match := _STATUS.fullmatch(self._read_line())):
                 raise NetworkError("the response isn't HTTP")
             self.status, self.reason = int(match[2]), match[3]
@@ -54,17 +48,6 @@ class Reply:
             self.will_close = True
             yield self._buffer[self._offset :]
             yield from iter(self._receive, b"")
-
-    def lines(self) -> Iterator[bytes]:
-        """Returns the body's lines that are complete."""
-        start: list[bytes] = []
-        for block in self.blocks():
-            *lines, rest = block.split(b"\n")
-            if lines:
-                lines[0] = b"".join([*start, lines[0]])
-                start.clear()
-                yield from lines
-            start.append(rest)
 
     def _read_fields(self) -> dict[str, str]:
         fields = {}
@@ -99,54 +82,3 @@ class Reply:
         if not (data := self._receive()):
             raise NetworkError("the connection was closed")
         self._buffer, self._offset = self._buffer[self._offset :] + data, 0
-
-
-class NodeConnection:
-    """Sends one request at a time. Must be closed after any exception, such as `NetworkError`."""
-
-    def __init__(self, host: Host, tls: ssl.SSLContext | None, address: Address | None = None) -> None:
-        self._host = host
-        self._tls = tls
-        self._socket: Socket = _socket.connect([address] if address else _socket.resolve(*host), tls, host.name)
-
-    def close(self) -> None:
-        self._socket.close()
-
-    def is_reusable(self) -> bool:
-        """Whether the peer has kept the idle connection open. Otherwise a request would have an unknown outcome."""
-        return self._socket.is_idle()
-
-    def post(self, path: str, headers: dict[str, str], body: bytes) -> Reply:
-        """Sends a request. The response can take any time, as long as the node responds to probes."""
-        self._send(f"POST {path}", headers, body)
-        return Reply(self._receive_while_alive)
-
-    def _send(self, line: str, headers: dict[str, str], body: bytes) -> None:
-        fields = "".join([f"{name}: {value}\r\n" for name, value in headers.items()])
-        head = f"{line} HTTP/1.1\r\nHost: {self._host}\r\nContent-Length: {len(body)}\r\n{fields}\r\n"
-        self._socket.send(head.encode("latin-1") + body)
-
-    def _receive_while_alive(self) -> bytes:
-        while (data := self._socket.receive(PROBE_INTERVAL)) is None:
-            self._probe()
-        return data
-
-    def _receive_in_time(self) -> bytes:
-        if (data := self._socket.receive(NODE_TIMEOUT)) is None:
-            raise NetworkError("timed out")
-        return data
-
-    def _probe(self) -> None:
-        try:
-            # A name can have several addresses, and a probe must reach this node.
-            probe = NodeConnection(self._host, self._tls, self._socket.address)
-        except NetworkError as error:
-            # A node that is stopping closes its port, but still completes its requests.
-            if isinstance(error.__cause__, ConnectionRefusedError):
-                return
-            raise
-        try:
-            probe._send("GET /v3-graft", {}, b"")
-            Reply(probe._receive_in_time)
-        finally:
-            probe.close()

@@ -1,21 +1,24 @@
 """Chooses the node for each request, and classifies the failures of nodes."""
 
-import random
+import copy
+import json
 import ssl
 import time
 
-from ._errors import TOOBIG
-from ._hrana import Request, Response, read_cursor, read_pipeline, read_rejection
-from ._http import NodeConnection, Reply
-from ._socket import NetworkError
+from ._errors import AUTH, CANTOPEN, ERROR, TOOBIG, NetworkError, NodeError, RefusedError, sqlite_error
+from ._frames import MAY_HAVE_RUN, RESEND, Frame
+from ._http import Reply
+from ._signals import is_from_handler
 from ._target import Host, Target
-from ._values import Json
+from ._transport import StatusError, Transport
 
-_BODY_BYTES_MAX = 96 << 20
 _DATABASE_ID = "x-graft-database-id"
 
-# Every response of a node has this header.
+# Every HTTP response of a node has this header.
 _NODE_HEADER = "x-rqlite-version"
+
+# The result codes for the statuses with which a request fails instead of being resent.
+_REFUSALS = {400: ERROR, 401: AUTH, 403: AUTH, 413: TOOBIG, 421: ERROR}
 
 # For this many seconds, the search for the leader skips a host that has failed or that isn't the leader.
 _SKIP_SECONDS = 30.0
@@ -28,52 +31,8 @@ _CERTIFICATE_ADVICE = {
     85: f"Python 3.13 and later require this extension; {_RENEW}",  # X509_V_ERR_MISSING_AUTHORITY_KEY_IDENTIFIER
 }
 
-# Forked workers would share the state of the module's generator, and retry in step.
-_random = random.SystemRandom()
-
-# The host that responded last, for each list of hosts. New connections start there.
+# The host that accepted a connection last, for each list of hosts. New connections start there.
 _last_hosts: dict[tuple[Host, ...], Host] = {}
-
-
-class NodeError(Exception):
-    """A node didn't serve a request, but another node might."""
-
-    def __init__(
-        self, message: str, *, code: str | None = None, may_have_run: bool = False, is_temporary: bool = True
-    ) -> None:
-        super().__init__(message)
-        self.code = code
-        self.may_have_run = may_have_run
-        self.is_temporary = is_temporary
-
-
-class UnavailableError(Exception):
-    """No node served a request in time."""
-
-
-class Retries:
-    """The back-off and the deadline of one call. The time counts from the first failure."""
-
-    def __init__(self, target: Target) -> None:
-        self._target = target
-        self._deadline: float | None = None
-        self._failures: list[NodeError] = []
-        self._delay = 0.02
-
-    def wait(self, failure: NodeError) -> None:
-        """Returns when the next host should be tried, or raises `UnavailableError`. Each host gets one attempt."""
-        if self._deadline is None:
-            self._deadline = time.monotonic() + self._target.failover_timeout
-        self._failures.append(failure)
-        if len(self._failures) < len(self._target.hosts):
-            return
-
-        failures, self._failures = self._failures, []
-        remaining = self._deadline - time.monotonic()
-        if remaining <= 0 or not any(each.is_temporary for each in failures):
-            raise UnavailableError("; ".join(map(str, failures)))
-        time.sleep(min(remaining, self._delay * _random.uniform(0.5, 1)))
-        self._delay = min(2 * self._delay, 0.5)
 
 
 class Nodes:
@@ -82,11 +41,15 @@ class Nodes:
     def __init__(self, target: Target) -> None:
         self._target = target
         self._host = _last_hosts.get(target.hosts, target.hosts[0])
-        self._connection: NodeConnection | None = None
-        self._skipped: dict[Host, float] = {}
+        self._hosts_by_address = {str(host).encode(): host for host in target.hosts}
+        self._transport: Transport | None = None
         self._has_connected = False
-        # Without Accept-Encoding, a proxy may compress the response (RFC 9110, section 12.5.3).
-        self._headers = {"Content-Type": "application/json", "Accept-Encoding": "identity"}
+        self._has_posted = False
+        self._refuses_upgrade = False
+        # When the search for the leader may return to a host.
+        self._failed: dict[Host, float] = {}
+        self._followers: dict[Host, float] = {}
+        self._headers: dict[str, str] = {}
         if target.authorization:
             self._headers["Authorization"] = target.authorization
         if target.database:
@@ -97,40 +60,102 @@ class Nodes:
         """Distinguishes the database from an earlier or later one with the same name."""
         return self._headers.get(_DATABASE_ID)
 
-    def disconnect(self) -> None:
-        connection, self._connection = self._connection, None
-        if connection:
-            connection.close()
+    @property
+    def may_have_transaction(self) -> bool:
+        """A transaction ends with its socket, unless a `POST` began it."""
+        return self._transport is not None or self._has_posted
 
-    def send(self, request: Request, fields: Json) -> Response:
+    def copy(self) -> "Nodes":
+        """Returns a link to the same database with a socket of its own."""
+        other = copy.copy(self)
+        other._transport = None
+        return other
+
+    def disconnect(self) -> None:
+        transport, self._transport = self._transport, None
+        if transport:
+            transport.close()
+
+    def exchange(self, frame: bytes) -> Frame:
         """Sends a request once. After a `NodeError`, the next request goes to the next host."""
-        body = request.encode(fields)
-        if len(body) > _BODY_BYTES_MAX:
-            return Response({"message": "string or blob too big: a request can have 96 MiB", "sqlite_code": TOOBIG})
+        # The transport is put back only after a whole response, so no interruption can leave one for a later request.
+        transport, self._transport = self._transport, None
+        is_new = False
         try:
-            response = self._exchange(request, body)
+            try:
+                if transport is None or not transport.is_reusable():
+                    if transport:
+                        transport.close()
+                    transport, is_new = self._connect(), True
+                response = transport.exchange(frame)
+            except StatusError as error:
+                raise self._classify(error.reply, error.body) from None
+            except NetworkError as error:
+                raise self._no_response(error, may_have_run=True) from error
+            if response.action == RESEND:
+                raise NodeError(f"{self._host}: {response.message}", may_have_run=bool(response.flags & MAY_HAVE_RUN))
+            if is_new:
+                self._remember(transport)
+            self._transport = transport
+            return response
         except NodeError:
             hosts = self._target.hosts
-            self._skipped[self._host] = time.monotonic() + _SKIP_SECONDS
+            self._failed[self._host] = time.monotonic() + _SKIP_SECONDS
             self._move_to(hosts[(hosts.index(self._host) + 1) % len(hosts)])
             raise
-        _last_hosts[self._target.hosts] = self._host
-        return response
+        finally:
+            if self._transport is None and transport:
+                transport.close()
 
-    def seek_leader(self) -> None:
-        """Leaves a follower for a host that may be the leader, where transactions are faster."""
+    def seek_leader(self, address: bytes) -> None:
+        """Leaves a follower for a host that may be the leader, where statements are faster.
+
+        The follower's address for the leader is only a hint. The driver connects to no host outside the URL.
+        """
         now = time.monotonic()
-        self._skipped[self._host] = now + _SKIP_SECONDS
-        if others := [host for host in self._target.hosts if self._skipped.get(host, now) <= now]:
-            self._move_to(others[0])
+        self._followers[self._host] = now + _SKIP_SECONDS
+        if leader := self._hosts_by_address.get(address):
+            hosts = [leader]
+        else:
+            hosts = [host for host in self._target.hosts if self._followers.get(host, now) <= now]
+        if hosts := [host for host in hosts if host != self._host and self._failed.get(host, now) <= now]:
+            self._move_to(hosts[0])
 
     def _move_to(self, host: Host) -> None:
         self.disconnect()
-        self._host = host
+        self._host, self._refuses_upgrade = host, False
 
-    def _connect(self) -> NodeConnection:
+    def _remember(self, transport: Transport) -> None:
+        """Records what the first response on a new transport has shown."""
+        self._has_connected = True
+        self._refuses_upgrade = not transport.is_upgraded
+        self._has_posted |= self._refuses_upgrade
+        _last_hosts[self._target.hosts] = self._host
+        if database_id := transport.response_headers.get(_DATABASE_ID):
+            self._headers.setdefault(_DATABASE_ID, database_id)
+
+    def _connect(self) -> Transport:
+        """Returns an upgraded socket, or else one for `POST` requests."""
+        transport = self._open()
+        if self._refuses_upgrade:
+            return transport
         try:
-            return NodeConnection(self._host, self._target.tls)
+            transport.upgrade()
+            return transport
+        except NetworkError as error:
+            raise self._no_response(error, may_have_run=False) from error
+        except StatusError as error:
+            # A POST would count as a second failed login.
+            if error.reply.status == 401 and _NODE_HEADER in error.reply.headers:
+                raise
+        finally:
+            if not transport.is_upgraded:
+                transport.close()
+        return self._open()
+
+    def _open(self) -> Transport:
+        try:
+            return Transport(self._host, self._target.tls, self._headers)
         except NetworkError as error:
             if isinstance(cause := error.__cause__, ssl.SSLCertVerificationError):
                 advice = _CERTIFICATE_ADVICE.get(
@@ -142,51 +167,46 @@ class Nodes:
             # A wrong address shouldn't keep connect() waiting.
             raise NodeError(f"{self._host}: {error}{advice}", is_temporary=self._has_connected) from error
 
-    def _exchange(self, request: Request, body: bytes) -> Response:
-        if self._connection and not self._connection.is_reusable():
-            self.disconnect()
+    def _no_response(self, error: NetworkError, *, may_have_run: bool) -> NodeError:
+        advice = "" if self._has_connected else "; check the port, and the options tls, ca and cert"
+        message = f"{self._host}: no valid response ({error}){advice}"
+        return NodeError(message, may_have_run=may_have_run, is_temporary=self._has_connected)
 
-        # The connection is put back only after a whole response, so no interruption can leave one for a later request.
-        connection, self._connection = self._connection or self._connect(), None
-        try:
-            reply = connection.post(request.path, self._headers, body)
-            if reply.status != 200:
-                return self._reject(reply)
-            response = read_cursor(reply) if request.is_cursor else read_pipeline(reply)
-            if not reply.will_close:
-                self._connection = connection
-        except NetworkError as error:
-            advice = "" if self._has_connected else "; check the port, and the options tls, ca and cert"
-            message = f"{self._host}: no valid response ({error}){advice}"
-            raise NodeError(message, may_have_run=True, is_temporary=self._has_connected) from error
-        finally:
-            if self._connection is None:
-                connection.close()
-
-        self._has_connected = True
-        if database_id := reply.headers.get(_DATABASE_ID):
-            self._headers.setdefault(_DATABASE_ID, database_id)
-        if response.code == "UNAVAILABLE":
-            raise NodeError(f"{self._host}: {response.message}")
-        return response
-
-    def _reject(self, reply: Reply) -> Response:
-        response = read_rejection(reply)
-        message = f"{self._host}: {response.message}"
-        if reply.status in (404, 405) and response.code != "NAMESPACE_NOT_FOUND":
+    def _classify(self, reply: Reply, body: bytes) -> NodeError | RefusedError:
+        """Interprets an HTTP response without frames, which can also come from a proxy."""
+        status, is_from_node = reply.status, _NODE_HEADER in reply.headers
+        code, message = _read_error(reply, body)
+        if code in ("NAMESPACE_NOT_FOUND", "INVALID_NAMESPACE"):
+            return RefusedError(sqlite_error(CANTOPEN, message))
+        if status in (404, 405):
             message = (
-                f"{self._host} isn't a SQLite server of Graft 0.6.0 or later (HTTP {reply.status}); "
-                "check the address, or upgrade the cluster (graft help upgrade)"
+                f"{self._host} runs Graft 0.6.0 or earlier, or isn't a SQLite server (HTTP {status}); "
+                "upgrade the nodes first (graft help upgrade), or check the address"
             )
             # nginx replaces status 504 with 404 if its error page is missing.
-            raise NodeError(message, may_have_run=True, is_temporary=self._has_connected)
-        if reply.status == 400 and not (response.code or self._has_connected or self._target.tls):
-            raise NodeError(f"{message}; if the node uses TLS, add ca=FILE or tls=true", is_temporary=False)
-        is_rejected = response.code == "UNAVAILABLE" or reply.headers.get("x-graft-outcome") == "rejected"
-        if reply.status == 429 or (reply.status == 503 and is_rejected):
-            raise NodeError(message)
-        if reply.status >= 500:
-            raise NodeError(message, code=response.code, may_have_run=True)
-        # A proxy can report a timeout with any status, such as a redirect to a maintenance page.
-        response.may_have_run = _NODE_HEADER not in reply.headers and reply.status != 413
-        return response
+            return NodeError(message, may_have_run=not is_from_node, is_temporary=self._has_connected)
+        if status == 400 and not (code or self._has_connected or self._target.tls):
+            return NodeError(
+                f"{self._host}: {message}; if the node uses TLS, add ca=FILE or tls=true", is_temporary=False
+            )
+        if status in _REFUSALS:
+            # A proxy can also refuse the response of a request that it has forwarded.
+            may_have_run = not is_from_node and status != 413
+            return RefusedError(sqlite_error(_REFUSALS[status], message), may_have_run=may_have_run)
+        is_rejected = status == 429 or (status == 503 and reply.headers.get("x-graft-outcome") == "rejected")
+        is_temporary = self._has_connected or is_rejected or status >= 500
+        return NodeError(f"{self._host}: {message}", may_have_run=not is_rejected, is_temporary=is_temporary)
+
+
+def _read_error(reply: Reply, body: bytes) -> tuple[object, str]:
+    """Returns the code, if any, and the message of an HTTP error."""
+    text = body.decode(errors="replace").strip()
+    try:
+        fields = json.loads(text)
+    except ValueError as error:
+        if is_from_handler(error):
+            raise
+        fields = None
+    if isinstance(fields, dict) and (message := fields.get("message") or fields.get("error")):
+        return fields.get("code"), str(message)
+    return None, f"HTTP {reply.status} {reply.reason}: {text[:200]}"

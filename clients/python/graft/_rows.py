@@ -2,30 +2,42 @@
 
 import re
 import sqlite3
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import closing
 from functools import lru_cache
 from typing import Any, TypeAlias
 
-from ._values import Json, Value
+from ._frames import Frame
+from ._values import Value, decode, read_varint
 
 Description: TypeAlias = tuple[tuple[str, None, None, None, None, None, None], ...]
 
 
 class RowReader:
-    """Converts the rows of one result."""
+    """Decodes and converts the rows of a result."""
 
-    def __init__(self, columns: list[Json], detect_types: int) -> None:
-        self._names: tuple[str, ...] = tuple(column["name"] for column in columns)
-        self._converters = [_find_converter(column, detect_types) for column in columns]
+    def __init__(self, columns: bytes, detect_types: int) -> None:
+        self._width, at = read_varint(columns, 0)
+        texts = []
+        for _ in range(3 * self._width):
+            size, at = read_varint(columns, at)
+            texts.append(columns[at : at + size].decode(errors="replace"))
+            at += size
+        self._names = tuple(texts[::3])
+        self._converters = [
+            _find_converter(*column, detect_types) for column in zip(self._names, texts[1::3], strict=True)
+        ]
         self._has_converters = any(self._converters)
         if detect_types & sqlite3.PARSE_COLNAMES:
             self._names = tuple(re.split(r" ?\[", name)[0] for name in self._names)
         self.description: Description = tuple((name, None, None, None, None, None, None) for name in self._names)
 
+    def decode(self, frame: Frame) -> tuple[Iterator[tuple[Value, ...]], bool]:
+        """Returns the rows of a frame, and whether they need `convert` even with the default text factory."""
+        values, is_valid = decode(frame.data, frame.body, frame.count * self._width)
+        return zip(*[iter(values)] * self._width), self._has_converters or not is_valid  # noqa: B905
+
     def convert(self, row: tuple[Value, ...], text_factory: Callable[[bytes], Any]) -> tuple[Any, ...]:
-        if not self._has_converters and text_factory is str and bytearray not in map(type, row):
-            return row
         return tuple(self._convert(column, value, text_factory) for column, value in enumerate(row))
 
     def create(self, row_factory: Any, cursor: object, row: tuple[Any, ...]) -> Any:
@@ -51,6 +63,19 @@ class RowReader:
         return value
 
 
+@lru_cache(maxsize=128)
+def plain_reader(columns: bytes) -> RowReader:
+    """Returns a reader without converters. Other readers can't be cached, because registrations can change."""
+    return RowReader(columns, 0)
+
+
+def read_column(response: Frame) -> list[Any]:
+    """Returns all values of a result that has one column."""
+    spool = response.spool
+    frames = [Frame(spool.read(index)) for index in range(len(spool))] if spool else [response]
+    return [value for frame in frames for value in decode(frame.data, frame.body, frame.count)[0]]
+
+
 def _to_bytes(value: str | float | bytes | bytearray) -> bytes:
     if isinstance(value, float):
         # SQLite formats floats unlike Python, and its number of digits depends on its version.
@@ -59,11 +84,11 @@ def _to_bytes(value: str | float | bytes | bytearray) -> bytes:
     return bytes(value) if isinstance(value, bytes | bytearray) else str(value).encode()
 
 
-def _find_converter(column: Json, detect_types: int) -> Callable[[bytes], Any] | None:
-    hint = re.search(r"\[([^\[\]]*)\]", column["name"]) if detect_types & sqlite3.PARSE_COLNAMES else None
+def _find_converter(name: str, declared: str, detect_types: int) -> Callable[[bytes], Any] | None:
+    hint = re.search(r"\[([^\[\]]*)\]", name) if detect_types & sqlite3.PARSE_COLNAMES else None
     if hint and (converter := sqlite3.converters.get(hint[1].upper())):
         return converter
-    if detect_types & sqlite3.PARSE_DECLTYPES and (declared := column.get("decltype")):
+    if detect_types & sqlite3.PARSE_DECLTYPES and declared:
         return sqlite3.converters.get(re.split(r"[ (]", declared)[0].upper())
     return None
 

@@ -14,9 +14,9 @@ _USE_SECONDS = 30 * 60
 class Session:
     """Serves one request at a time, because using a number discards the results of the lower ones."""
 
-    def __init__(self, identifier: str) -> None:
-        self._identifier = identifier
-        self._number = 0
+    def __init__(self, identifier: int, last_number: int) -> None:
+        self.identifier = identifier
+        self._number = last_number
         self._process = os.getpid()
         self._expiry = time.monotonic() + _USE_SECONDS
 
@@ -28,7 +28,7 @@ class Session:
 
     def next_key(self) -> Key:
         self._number += 1
-        return Key(self._identifier, self._number)
+        return Key(self.identifier, self._number)
 
 
 # Opening a session is a replicated write, so connections reuse those of closed connections. The operations on this

@@ -14,7 +14,8 @@ from ._signals import is_from_handler
 _FORMAT = "graft://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]...][/DATABASE][?OPTION=VALUE&...]"
 _URL = re.compile(r"graft://(?:([^:/?]*)(?::([^/?]*))?@)?([^/?@]*)(?:/([^?]*))?(?:\?(.*))?", re.DOTALL)
 _HOST = re.compile(r"(?:\[([0-9A-Fa-f:.]+)\]|([\w-]{1,63}(?:\.[\w-]{1,63})*\.?))(?::(\d{1,5}))?", re.ASCII)
-_OPTIONS = ("host", "user", "password", "token", "tls", "ca", "cert", "key", "failover_timeout", "foreign_keys")
+_OPTIONS = "host user password token tls ca cert key failover_timeout query_timeout consistency foreign_keys".split()
+_QUERY_SECONDS_MAX = 600
 _BOOLEANS = {"on": True, "true": True, "1": True, "off": False, "false": False, "0": False}
 
 
@@ -34,6 +35,8 @@ class Target:
     database: str | None
     authorization: str | None = field(repr=False)
     failover_timeout: float
+    query_timeout: float | None = field(compare=False)
+    uses_lease: bool = field(compare=False)
     foreign_keys: bool = field(compare=False)
     tls: ssl.SSLContext | None = field(compare=False)
 
@@ -74,12 +77,19 @@ def parse(url: object, overrides: dict[str, Any]) -> Target:
         raise _invalid("the database name must consist of letters, digits, '_', '-' and '.'")
     if (foreign_keys := _BOOLEANS.get(str(options.get("foreign_keys", False)).lower())) is None:
         raise _invalid("foreign_keys must be on or off")
+    if (consistency := str(options.get("consistency", "linearizable")).lower()) not in ("linearizable", "lease"):
+        raise _invalid("consistency must be linearizable or lease")
+    query_timeout = _parse_seconds("query_timeout", options["query_timeout"]) if "query_timeout" in options else None
+    if query_timeout is not None and not 0 < query_timeout <= _QUERY_SECONDS_MAX:
+        raise _invalid(f"query_timeout must be above 0 and at most {_QUERY_SECONDS_MAX} seconds")
 
     return Target(
         _parse_hosts(options.get("host") or ",".join(hosts)),
         database,
         _authorization(options["user"], options["password"], options.get("token")),
-        _parse_timeout(options.get("failover_timeout", 30)),
+        _parse_seconds("failover_timeout", options.get("failover_timeout", 30)),
+        query_timeout,
+        consistency == "lease",
         foreign_keys,
         _create_tls_context(options),
     )
@@ -102,14 +112,14 @@ def _parse_hosts(text: str) -> tuple[Host, ...]:
     return tuple(dict.fromkeys(hosts))
 
 
-def _parse_timeout(value: str | float) -> float:
+def _parse_seconds(name: str, value: str | float) -> float:
     try:
         if float(value) >= 0:
             return float(value)
     except ValueError as error:
         if is_from_handler(error):
             raise
-    raise _invalid("failover_timeout must be a non-negative number of seconds")
+    raise _invalid(f"{name} must be a non-negative number of seconds")
 
 
 def _authorization(user: str, password: str, token: str | None) -> str | None:

@@ -1,54 +1,102 @@
-"""Conversion between Python values and Hrana's JSON values."""
+"""Conversion between Python values and those of the driver protocol."""
 
-import base64
-import math
 import sqlite3
+import struct
+from collections.abc import Iterable
 from typing import Any, TypeAlias
 
 from ._signals import is_from_handler
-from ._statement import Statement
-
-Json: TypeAlias = dict[str, Any]
 
 # A bytearray stands for text that isn't valid UTF-8, which only a text factory or a converter can read.
 Value: TypeAlias = int | float | str | bytes | bytearray | None
 
-_NULL: Json = {"type": "null"}
+_NULL, _INTEGER, _REAL, _TEXT, _BLOB = range(5)
+_INTEGER_MIN, _INTEGER_MAX = -(2**63), 2**63 - 1
+
+_pack_integer, _pack_real = struct.Struct("<Bq").pack, struct.Struct("<Bd").pack
+_read_integer, _read_real = struct.Struct("<xq").unpack_from, struct.Struct("<xd").unpack_from
+_SHORT_TEXT_PREFIXES = [bytes((_TEXT, size)) for size in range(128)]
+
 _NATIVE = frozenset({int, float, str, bytes, type(None)})
+_ADAPTERS: dict[Any, Any] = sqlite3.adapters
+_INT_ADAPTER, _STR_ADAPTER = (int, sqlite3.PrepareProtocol), (str, sqlite3.PrepareProtocol)
 
 
-def bind(statement: Statement, parameters: Any) -> list[Json]:
-    """Returns the argument for each parameter number, by the rules of `sqlite3`."""
-    names = statement.parameters
-    if isinstance(parameters, dict):
-        return [_encode(_look_up(parameters, name, number), number) for number, name in enumerate(names, 1)]
-    if not hasattr(parameters, "__getitem__"):
+def bind(parameters: Any, names: tuple[str | None, ...] | None) -> tuple[int, bytes]:
+    """Returns the number of values and their encoding, by the rules of `sqlite3`.
+
+    A dict needs the names of the statement's parameters. Without them, the node checks the length of a sequence.
+    """
+    values: Iterable[Any] = parameters
+    if type(parameters) is tuple:
+        count = len(parameters)
+    elif names is not None and isinstance(parameters, dict):
+        count = len(names)
+        values = [_look_up(parameters, name, number) for number, name in enumerate(names, 1)]
+    elif hasattr(parameters, "__getitem__"):
+        count = len(parameters)
+        values = map(parameters.__getitem__, range(count))
+    else:
         raise sqlite3.ProgrammingError("parameters are of unsupported type")
-    if len(parameters) != len(names):
-        raise sqlite3.ProgrammingError(
-            f"Incorrect number of bindings supplied. The current statement uses {len(names)}, "
-            f"and there are {len(parameters)} supplied."
-        )
-    return [_encode(parameters[index], index + 1) for index in range(len(names))]
+    if names is not None and count != len(names):
+        raise wrong_count(len(names), count)
+
+    parts: list[bytes] = []
+    for value in values:
+        kind = type(value)
+        if kind is int and _INTEGER_MIN <= value <= _INTEGER_MAX and _INT_ADAPTER not in _ADAPTERS:
+            parts.append(_pack_integer(_INTEGER, value))
+        elif kind is str and len(value) < 128 and value.isascii() and _STR_ADAPTER not in _ADAPTERS:
+            parts.append(_SHORT_TEXT_PREFIXES[len(value)] + value.encode())
+        else:
+            parts.append(_encode(value, len(parts) + 1))
+    return count, b"".join(parts)
 
 
-def decode(value: Json) -> Value:
-    match value["type"]:
-        case "integer":
-            return int(value["value"])
-        case "text":
-            return value["value"] if "value" in value else bytearray(_decode_base64(value))
-        case "float":
-            return float(value["value"])
-        case "blob":
-            return _decode_base64(value)
-        case _:
-            return None
+def wrong_count(expected: int, supplied: int) -> sqlite3.Error:
+    return sqlite3.ProgrammingError(
+        f"Incorrect number of bindings supplied. The current statement uses {expected}, "
+        f"and there are {supplied} supplied."
+    )
 
 
-def _decode_base64(value: Json) -> bytes:
-    text: str = value["base64"]
-    return base64.b64decode(text + "=" * (-len(text) % 4))
+def decode(data: bytes, at: int, count: int) -> tuple[list[Value], bool]:
+    """Returns the values that start at an offset, and whether all of their text is valid UTF-8."""
+    values: list[Value] = []
+    append = values.append
+    is_valid = True
+    for _ in range(count):
+        tag = data[at]
+        if tag == _INTEGER:
+            values += _read_integer(data, at)
+            at += 9
+        elif tag >= _TEXT:
+            size, start = data[at + 1], at + 2
+            if size > 127:
+                size, start = read_varint(data, at + 1)
+            at = start + size
+            try:
+                append(data[start:at].decode() if tag == _TEXT else data[start:at])
+            except UnicodeDecodeError as error:
+                if is_from_handler(error):
+                    raise
+                append(bytearray(data[start:at]))
+                is_valid = False
+        elif tag == _REAL:
+            values += _read_real(data, at)
+            at += 9
+        else:
+            append(None)
+            at += 1
+    return values, is_valid
+
+
+def read_varint(data: bytes, at: int) -> tuple[int, int]:
+    """Returns the number at an offset, and the offset after it."""
+    value = shift = 0
+    while (byte := data[at]) > 127:
+        value, shift, at = value | (byte & 127) << shift, shift + 7, at + 1
+    return value | byte << shift, at + 1
 
 
 def _look_up(parameters: dict[str, object], name: str | None, number: int) -> object:
@@ -64,25 +112,21 @@ def _look_up(parameters: dict[str, object], name: str | None, number: int) -> ob
         raise sqlite3.ProgrammingError(f"You did not supply a value for binding parameter {name}.") from None
 
 
-def _encode(value: Any, number: int) -> Json:
-    if type(value) not in _NATIVE or (type(value), sqlite3.PrepareProtocol) in sqlite3.adapters:
+def _encode(value: Any, number: int) -> bytes:
+    if type(value) not in _NATIVE or (type(value), sqlite3.PrepareProtocol) in _ADAPTERS:
         value = sqlite3.adapt(value, sqlite3.PrepareProtocol, value)
 
     if value is None:
-        return _NULL
-    if isinstance(value, int):
-        if not -(2**63) <= value < 2**63:
-            raise OverflowError("Python int too large to convert to SQLite INTEGER")
-        return {"type": "integer", "value": int.__repr__(value)}
-    if isinstance(value, str):
-        if not value.isascii():
-            value.encode()  # Rejects lone surrogates.
-        return {"type": "text", "value": value}
+        return b"\0"
     if isinstance(value, float):
-        if math.isfinite(value):
-            return {"type": "float", "value": value}
         # SQLite stores NaN as NULL.
-        return _NULL if math.isnan(value) else {"type": "float", "value": "Infinity" if value > 0 else "-Infinity"}
+        return _pack_real(_REAL, value) if value == value else b"\0"
+    if isinstance(value, str):
+        return _encode_string(_TEXT, str.encode(value))
+    if isinstance(value, int):
+        if not _INTEGER_MIN <= value <= _INTEGER_MAX:
+            raise OverflowError("Python int too large to convert to SQLite INTEGER")
+        return _pack_integer(_INTEGER, value)
 
     try:
         blob = memoryview(value)
@@ -91,4 +135,15 @@ def _encode(value: Any, number: int) -> Json:
             raise
         message = f"Error binding parameter {number}: type '{type(value).__name__}' is not supported"
         raise sqlite3.ProgrammingError(message) from None
-    return {"type": "blob", "base64": base64.b64encode(blob).decode()}
+    if not blob.c_contiguous:
+        raise BufferError("memoryview: underlying buffer is not C-contiguous")
+    return _encode_string(_BLOB, value if type(value) is bytes else blob.tobytes())
+
+
+def _encode_string(tag: int, data: bytes) -> bytes:
+    prefix, size = [tag], len(data)
+    while size > 127:
+        prefix.append(size & 127 | 128)
+        size >>= 7
+    prefix.append(size)
+    return bytes(prefix) + data

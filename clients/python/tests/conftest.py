@@ -22,27 +22,10 @@ def pytest_terminal_summary(terminalreporter: Any) -> None:
         terminalreporter.write_line(f"{name}: {len(reports)}")
 
 
-@pytest.fixture(scope="session")
-def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """Three nodes, which tolerate the pauses of a busy machine. A test that stops one must start it again."""
-    with Cluster(tmp_path_factory.mktemp("cluster"), "--election-timeout", "2s") as nodes:
-        nodes.add_nodes(3)
-        yield nodes
-
-
-@pytest.fixture(scope="session")
-def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Cluster]:
-    """A single node, for the tests that an election on a busy machine must not disturb."""
-    with Cluster(tmp_path_factory.mktemp("node")) as nodes:
-        nodes.add_nodes(1)
-        yield nodes
-
-
 @pytest.fixture
-def database(node: Cluster) -> Iterator[str]:
-    name = node.create_database()
-    yield name
-    node.drop_database(name)
+def transport() -> str:
+    """The conformance suite covers both transports. Here, a test chooses POST with `parametrize`."""
+    return "upgrade"
 
 
 @pytest.fixture
@@ -56,14 +39,6 @@ def db(url: str) -> Iterator[graft.Connection]:
     with closing(graft.connect(url, timeout=HANG_LIMIT)) as connection:
         connection.execute("CREATE TABLE t(id INTEGER PRIMARY KEY, n)")
         yield connection
-
-
-@pytest.fixture
-def proxy(node: Cluster) -> Iterator[Proxy]:
-    with Proxy(node.hosts[0]) as server:
-        yield server
-        server.shutdown()
-        assert not server.faults, "No request matched the fault."
 
 
 @pytest.fixture

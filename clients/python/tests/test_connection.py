@@ -9,10 +9,12 @@ import sqlite3
 import sys
 import tempfile
 import threading
+import time
 import tracemalloc
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -108,28 +110,99 @@ def test_executemany_sends_batches(proxied: graft.Connection, proxy: Proxy, leve
     cursor = proxied.executemany("INSERT INTO t(n) VALUES (?)", ([n] for n in range(2500)))
 
     assert cursor.rowcount == 2500
-    assert sum("INSERT" in request for request in proxy.requests) == 3
+    # Outside a transaction, the first batch is sent again with a key.
+    assert proxy.count("EXECUTE_MANY INSERT") == (3 if level == "" else 4)
 
 
 def test_executemany_sends_fewer_rows_of_a_long_statement(proxied: graft.Connection, proxy: Proxy) -> None:
     cursor = proxied.executemany(f"INSERT INTO t(n) /* {'x' * (1 << 20)} */ VALUES (?)", [[1]] * 9)
 
     assert cursor.rowcount == 9
-    assert sum("INSERT" in request for request in proxy.requests) == 2
+    assert proxy.count("EXECUTE_MANY INSERT") + proxy.count("EXECUTE INSERT") == 2
 
 
-def test_timeout_limits_the_wait_for_the_write_lock(db: graft.Connection, node: Cluster, database: str) -> None:
+@pytest.mark.parametrize("level", ["", None])
+def test_a_failed_executemany_returns_the_rows_that_it_has_read_ahead(db: graft.Connection, level: str | None) -> None:
+    def reuse_one_list() -> Iterator[list[int]]:
+        row = [0]
+        for row[0] in (1, 1, *range(2, 1001), 5, 1001, 1001, 1002):
+            yield row
+
+    db.isolation_level = level
+    rows: Iterator[list[int]] = reuse_one_list()
+    messages = []
+
+    for _ in range(3):
+        with pytest.raises(sqlite3.IntegrityError) as caught:
+            db.executemany("INSERT INTO t(id) VALUES (?)", rows)
+        rows = chain(vars(caught.value)["unexecuted"], rows)
+        messages.append(str(caught.value))
+    db.executemany("INSERT INTO t(id) VALUES (?)", rows)
+
+    assert "contains 998 rows" in messages[0]
+    assert "contains 1 row " in messages[2]
+    assert db.execute("SELECT id FROM t").fetchall() == [(n,) for n in range(1, 1003)]
+
+
+def test_a_failed_executemany_returns_the_rest_of_a_list_and_a_row_that_cannot_be_bound(db: graft.Connection) -> None:
+    rows = [(1,), (1,), (2,), (3, "extra"), (4,)]
+
+    with pytest.raises(sqlite3.IntegrityError, match=r"t\.id$") as caught:
+        db.executemany("INSERT INTO t(id) VALUES (?)", rows)
+
+    assert vars(caught.value)["unexecuted"] == rows[2:]
+
+
+def test_executemany_finds_the_row_that_fails_at_the_commit(db: graft.Connection) -> None:
+    db.executescript("CREATE TABLE child(id REFERENCES t); INSERT INTO t VALUES (1, 1)")
+    db.isolation_level = None
+
+    with pytest.raises(sqlite3.IntegrityError) as caught:
+        db.executemany("INSERT INTO child VALUES (?)", iter([(1,)] * 20 + [(2,)] + [(1,)] * 9))
+
+    assert vars(caught.value)["unexecuted"] == [(1,)] * 9
+    assert db.execute("SELECT count(*) FROM child").fetchone() == (20,)
+
+
+@pytest.mark.parametrize(
+    ("transport", "seconds"),
+    [("upgrade", 0.05), *(pytest.param(each, 12, marks=pytest.mark.long) for each in ("upgrade", "post"))],
+)
+def test_a_query_runs_until_its_timeout(proxy: Proxy, database: str, seconds: float) -> None:
+    endless = "WITH RECURSIVE r(n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM r) SELECT count(*) FROM r"
+
+    with closing(graft.connect(f"graft://{proxy.host}/{database}?query_timeout={seconds}")) as connection:
+        start = time.monotonic()
+        with pytest.raises(sqlite3.OperationalError, match="query_timeout"):
+            connection.execute(endless)
+
+    assert time.monotonic() - start > 0.9 * seconds
+    assert proxy.count("EXECUTE WITH") == 1
+
+
+def test_a_wrong_number_of_parameters_has_the_message_of_sqlite3(db: graft.Connection) -> None:
+    # The second time, the driver knows the number.
+    for _ in range(2):
+        with pytest.raises(sqlite3.ProgrammingError, match="statement uses 2, and there are 1 supplied"):
+            db.execute("SELECT ?, ? AS wrong_number", [1])
+
+
+@pytest.mark.parametrize("level", ["", None])
+def test_timeout_limits_the_wait_for_the_write_lock(
+    db: graft.Connection, node: Cluster, database: str, level: str | None
+) -> None:
     node.command("configuration", "set", "write-lock=1m", "--database", database, "-c", node.hosts[0])
     db.execute("INSERT INTO t(n) VALUES (1)")
 
-    with closing(graft.connect(node.url(database), timeout=0)) as other:
+    with closing(graft.connect(node.url(database), timeout=0, isolation_level=level)) as other:
         with pytest.raises(sqlite3.OperationalError) as caught:
-            other.execute("INSERT INTO t(n) VALUES (2)")
+            other.executemany("INSERT INTO t(n) VALUES (?)", iter([(2,), (4,)]))
         db.commit()
         with other:
             other.execute("INSERT INTO t(n) VALUES (3)")
 
     assert vars(caught.value)["sqlite_errorname"] == "SQLITE_BUSY"
+    assert vars(caught.value)["unexecuted"] == [(2,), (4,)]
     assert db.execute("SELECT n FROM t").fetchall() == [(1,), (3,)]
 
 
@@ -264,10 +337,11 @@ def test_an_exit_handler_can_commit(db: graft.Connection, url: str) -> None:
     assert db.execute("SELECT n FROM t").fetchall() == [(1,)]
 
 
+@pytest.mark.parametrize("transport", ["upgrade", "post"])
 def test_an_abandoned_transaction_is_rolled_back(db: graft.Connection, proxy: Proxy, database: str) -> None:
     graft.connect(f"graft://{proxy.host}/{database}").execute("INSERT INTO t(n) VALUES (1)")
 
-    assert "ROLLBACK" in proxy.requests[-1]
+    assert proxy.requests[-1].text == "EXECUTE ROLLBACK"
 
 
 @pytest.mark.filterwarnings("ignore:unclosed <socket:ResourceWarning")
@@ -303,18 +377,8 @@ def test_connections_reuse_the_sessions_of_closed_ones(db: graft.Connection, pro
         with closing(graft.connect(f"graft://{proxy.host}/{database}", isolation_level=None)) as connection:
             connection.execute("INSERT INTO t(n) VALUES (?)", [number])
 
-    assert sum("open_session" in request for request in proxy.requests) == 1
+    assert len({request.session for request in proxy.requests} - {0}) == 1
     assert db.execute("SELECT n FROM t").fetchall() == [(0,), (1,), (2,)]
-
-
-def test_a_connection_never_continues_in_a_new_database_of_the_same_name(
-    db: graft.Connection, node: Cluster, database: str
-) -> None:
-    node.drop_database(database)
-    node.create_database(database)
-
-    with pytest.raises(sqlite3.OperationalError, match="dropped"):
-        db.execute("CREATE TABLE other(a)")
 
 
 @pytest.mark.parametrize(
@@ -340,6 +404,9 @@ def test_a_connection_never_continues_in_a_new_database_of_the_same_name(
         ("graft://{host}", {"token": "hunter2\r\nx: y"}, "token"),
         ("graft://app:hunter2@{host}", {"token": "a"}, "not both"),
         ("graft://{host}", {"failover_timeout": -1}, "failover_timeout"),
+        ("graft://{host}?query_timeout=0", {}, "query_timeout must be above 0"),
+        ("graft://{host}?query_timeout=601", {}, "at most 600"),
+        ("graft://{host}?consistency=weak", {}, "linearizable or lease"),
         ("graft://{closed}", {"failover_timeout": 2 * HANG_LIMIT}, "refused"),
     ],
 )

@@ -2,19 +2,19 @@
 
 import pytest
 
+from graft._errors import NetworkError
 from graft._http import Reply
-from graft._socket import NetworkError
 
 LENGTH = b"HTTP/1.1 200 OK\r\ncontent-LENGTH: 8\r\n\r\none\ntwo\n"
 CHUNKED = b"HTTP/1.1 200\r\nTransfer-Encoding: chunked\r\n\r\n5;a=b\r\none\nt\r\n3\r\nwo\n\r\n0\r\nTrailer: x\r\n\r\n"
 
 
-def read(data: bytes, size: int) -> tuple[list[bytes], bool]:
+def read(data: bytes, size: int) -> tuple[bytes, bool]:
     packets = [data[start : start + size] for start in range(0, len(data), size)]
     reply = Reply(lambda: packets.pop(0) if packets else b"")
-    lines = list(reply.lines())
+    body = b"".join(reply.blocks())
     assert (reply.status, packets) == (200, [])
-    return lines, reply.will_close
+    return body, reply.will_close
 
 
 @pytest.mark.parametrize(
@@ -29,7 +29,7 @@ def read(data: bytes, size: int) -> tuple[list[bytes], bool]:
 )
 def test_a_response_is_read_to_its_end(data: bytes, will_close: bool) -> None:
     for size in range(1, len(data) + 1):
-        assert read(data, size) == ([b"one", b"two"], will_close)
+        assert read(data, size) == (b"one\ntwo\n", will_close)
 
 
 def test_a_truncated_or_invalid_response_is_a_network_error() -> None:

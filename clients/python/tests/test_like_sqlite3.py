@@ -213,7 +213,9 @@ def observe(connection: Any, call: str) -> object:
             count = len(rows) if "RETURNING" in call and isinstance(result, sqlite3.Cursor) else result.rowcount
             result = rows, result.description, count, result.lastrowid
     except Exception as error:
-        result = type(error), str(error) if isinstance(error, sqlite3.IntegrityError) else ""
+        # Only the driver's executemany reads ahead, and reports that.
+        message = str(error).partition("; this exception's list 'unexecuted'")[0]
+        result = type(error), message if isinstance(error, sqlite3.IntegrityError) else ""
     return call, repr(result), connection.in_transaction
 
 

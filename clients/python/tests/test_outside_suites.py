@@ -15,7 +15,7 @@ TESTS = ROOT / "clients/python/tests"
 
 
 def run_suite(python: str | Path, runner: str, *arguments: str | Path) -> dict[str, str]:
-    environment = os.environ | {"PYTHONPATH": os.pathsep.join([str(TESTS.parent), str(TESTS)])}
+    environment = os.environ | {"PYTHONPATH": os.pathsep.join([str(TESTS.parent), str(ROOT / "clients/conformance")])}
     with tempfile.TemporaryDirectory() as directory:
         output = Path(directory, "outcomes.json")
         run(python, "-s", TESTS / "outside" / runner, output, *arguments, cwd=directory, env=environment)

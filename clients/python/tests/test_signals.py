@@ -7,6 +7,7 @@ import signal
 import sqlite3
 import sys
 import threading
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from itertools import count, cycle
@@ -65,8 +66,8 @@ def interrupt(call: Callable[[], object], error: BaseException, seen: set[object
         # Python checks for signals when a function starts, and after a call.
         is_resumed = event == "call" and frame.f_code.co_flags & inspect.CO_GENERATOR
         if event in ("call", "c_return") and not is_resumed and frame.f_globals["__name__"].startswith("graft."):
-            caller = frame.f_back
-            place = frame.f_code, frame.f_lasti, caller and (caller.f_code, caller.f_lasti)
+            # All requests share their code, so a place includes its callers.
+            place = tuple((each.f_code, each.f_lasti) for each, _ in traceback.walk_stack(frame))
             if place not in seen:
                 seen.add(place)
                 places.add(place)
@@ -107,15 +108,23 @@ def test_an_exception_at_any_point_of_a_write_arrives_and_its_outcome_is_true(db
     seen: set[object] = set()
     errors = cycle(ERRORS)
     outcomes = set()
+    has_session = True
 
     for value in count():
         error = next(errors)()
+        # A write without a session takes two attempts, whose places are the same. So that case comes last.
+        db.execute("DELETE FROM t WHERE 0")
+        if not has_session:
+            vars(db)["_executor"]._stream._session = None
         if kind == "commit":
             # The write lock of a transaction whose commit was cut off would delay the next one.
             db.execute("BEGIN CONCURRENT")
             db.execute(INSERT, [value])
         if not interrupt(functools.partial(write, db, kind, value), error, seen):
-            break
+            if not has_session:
+                break
+            has_session = False
+            continue
 
         claim = None
         if isinstance(error.__cause__, graft.UnknownOutcomeError):
@@ -164,7 +173,7 @@ def signal_during(proxy: Proxy, text: str, handler: Callable[[], object], call: 
         finally:
             is_handled.set()
 
-    proxy.inject(text, Fault.DROP_RESPONSE, send)
+    proxy.inject(text, Fault.DROP_RESPONSE, send, needs_key="SELECT" not in text)
     with handling(handle):
         return call()
 
@@ -189,7 +198,7 @@ def test_an_interrupted_script_reports_how_far_it_got(proxied: graft.Connection,
     script = "INSERT INTO t(n) VALUES (1);DELETE FROM t;"
 
     with pytest.raises(TimeoutError) as caught:
-        signal_during(proxy, '"sequence","sql":"DELETE', expire, lambda: proxied.executescript(script))
+        signal_during(proxy, "SCRIPT DELETE", expire, lambda: proxied.executescript(script))
 
     assert isinstance(cause := caught.value.__cause__, graft.PartialWriteError)
     assert cause.completed == 1
@@ -211,7 +220,7 @@ def test_a_handler_cannot_use_the_connection_during_a_request(proxied: graft.Con
             with pytest.raises(sqlite3.ProgrammingError, match="signal handler"):
                 calls.pop()()
 
-    rows = signal_during(proxy, "outer", use, lambda: proxied.execute("SELECT 'outer'").fetchall())
+    rows = signal_during(proxy, "SELECT 'outer'", use, lambda: proxied.execute("SELECT 'outer'").fetchall())
 
     assert (rows, calls) == ([("outer",)], [])
 

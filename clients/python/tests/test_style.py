@@ -3,9 +3,11 @@ import sys
 import pytest
 from cluster import ROOT, run
 
+RUFF = "--no-cache --config pyproject.toml . ../conformance"
+
 
 @pytest.mark.parametrize(
-    "tool", ["ruff check --no-cache", "ruff format --check --no-cache", "mypy --cache-dir ../../artifacts/mypy"]
+    "tool", [f"ruff check {RUFF}", f"ruff format --check {RUFF}", "mypy --cache-dir ../../artifacts/mypy"]
 )
 def test_the_sources_pass(tool: str) -> None:
     run(sys.executable, "-m", *tool.split(), cwd=ROOT / "clients/python")

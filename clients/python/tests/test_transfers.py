@@ -1,6 +1,5 @@
 """Eight processes transfer money while nodes restart or die and connections are cut."""
 
-import http.client
 import json
 import os
 import subprocess
@@ -13,7 +12,7 @@ from pathlib import Path
 
 import pytest
 from cluster import HANG_LIMIT, Cluster, poll
-from proxy import Fault, Proxy
+from proxy import SOCKET_FAULTS, Fault, Proxy
 from transfer_worker import ACCOUNTS, SCHEMA, TOTAL, Transfer
 
 import graft
@@ -76,23 +75,6 @@ class Workers:
         return Counter(outcome for outcome, _ in self.outcomes())
 
 
-def find_leader(cluster: Cluster, database: str) -> str:
-    def is_leader(host: str) -> bool:
-        with closing(http.client.HTTPConnection(host, timeout=HANG_LIMIT)) as connection:
-            connection.request("POST", "/v3-graft/pipeline", "{}", {"x-namespace": database})
-            response = connection.getresponse()
-            return response.status == 200 and json.load(response)["is_leader"] is True
-
-    leaders: list[str] = []
-
-    def find() -> bool:
-        leaders.extend(filter(is_leader, cluster.hosts))
-        return bool(leaders)
-
-    poll(find, "a leader")
-    return leaders[0]
-
-
 def restart_each_node(cluster: Cluster, workers: Workers) -> None:
     for host in cluster.hosts:
         cluster.processes[host].terminate()
@@ -102,7 +84,7 @@ def restart_each_node(cluster: Cluster, workers: Workers) -> None:
 
 
 def kill_leader(cluster: Cluster, workers: Workers, database: str) -> None:
-    leader = find_leader(cluster, database)
+    leader = cluster.find_leader(database)
     cluster.kill(leader)
     try:
         workers.wait_for_progress()
@@ -113,7 +95,7 @@ def kill_leader(cluster: Cluster, workers: Workers, database: str) -> None:
 def inject(proxies: list[Proxy], workers: Workers, text: str, fault: Fault, action: Callable[[], object]) -> None:
     """Fails the next request that contains the text, at whichever node it arrives."""
     done: list[object] = []
-    proxies[0].inject(text, fault, lambda: done.append(action()))
+    proxies[0].inject(text, fault, lambda: done.append(action()), needs_key=text != "SELECT")
     workers.wait_until(lambda: done, f"a request with {text}")
 
 
@@ -123,24 +105,27 @@ def proxied(cluster: Cluster) -> Iterator[list[Proxy]]:
     with ExitStack() as stack:
         proxies = [stack.enter_context(Proxy(host)) for host in cluster.hosts]
         for proxy in proxies:
-            stack.callback(proxy.shutdown)
             proxy.faults = proxies[0].faults
         yield proxies
 
 
 def cut_connections(proxies: list[Proxy], workers: Workers) -> None:
-    # After these faults, a write that wasn't applied fails with the proxy's error, which a worker doesn't retry.
-    faults = [fault for fault in Fault if fault not in (Fault.REDIRECT, Fault.JSON_ERROR, Fault.FORBID_REQUEST)]
+    # A delayed commit would keep the write lock, and a worker doesn't retry a forbidden request.
+    excluded = (Fault.DELAY_REQUEST, Fault.FORBID_REQUEST, Fault.FORBID_RESPONSE)
+    for allows_upgrade in (True, False):
+        for proxy in proxies:
+            proxy.allows_upgrade = allows_upgrade
+        faults = [fault for fault in (SOCKET_FAULTS if allows_upgrade else Fault) if fault not in excluded]
 
-    # The commit of each kind of transfer, and then a statement in the middle of a transaction.
-    for text, fault in product(['"COMMIT"', "RETURNING", '"sequence"'], faults):
-        inject(proxies, workers, text, fault, lambda: None)
-    inject(proxies, workers, "SELECT", Fault.DROP_RESPONSE, lambda: None)
+        # The commit of each kind of transfer, and then a statement in the middle of a transaction.
+        for text, fault in product(["EXECUTE COMMIT", "RETURNING", "SCRIPT "], faults):
+            inject(proxies, workers, text, fault, lambda: None)
+        inject(proxies, workers, "SELECT", Fault.DROP_RESPONSE, lambda: None)
 
 
 def lose_quorum(cluster: Cluster, proxies: list[Proxy], workers: Workers, database: str) -> None:
     """Kills the leader and a follower between a commit and its response."""
-    leader = find_leader(cluster, database)
+    leader = cluster.find_leader(database)
     victims = [leader, next(host for host in cluster.hosts if host != leader)]
     unknown = workers.counts()["unknown"]
     try:
@@ -173,6 +158,8 @@ def test_no_transfer_is_lost_or_applied_twice(cluster: Cluster, tmp_path: Path, 
                 for _ in range(rounds):
                     cut_connections(proxies, workers)
             unknown_with_quorum = workers.counts()["unknown"]
+            for proxy in proxies:
+                proxy.allows_upgrade = True
             with workers.running(hosts, failover_timeout=0):
                 for _ in range(rounds):
                     lose_quorum(cluster, proxies, workers, database)

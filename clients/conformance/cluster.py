@@ -12,13 +12,14 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-ROOT = Path(__file__).resolve().parents[3]
+import frames
+
+ROOT = Path(__file__).resolve().parents[2]
 
 # The only deadline of a test: the time after which it counts as hung.
 HANG_LIMIT = 60 * float(os.environ.get("GRAFT_TEST_TIMEOUT_MINUTES", 5))
 
-_PROGRAM = os.environ.get("GRAFT_TEST_COMMAND", f"{ROOT}/artifacts/bin/Graft.Cli/release/Graft.Cli.dll")
-_COMMAND = ["dotnet", _PROGRAM] if _PROGRAM.endswith(".dll") else [_PROGRAM]
+PROGRAM = os.environ.get("GRAFT_TEST_COMMAND", f"{ROOT}/artifacts/bin/Graft.Cli/release/Graft.Cli.dll")
 
 # The nodes must not use the developer's own cluster, archive or credentials.
 _ENVIRONMENT = {
@@ -56,11 +57,21 @@ def manage_databases(host: str, method: str, name: str) -> None:
         assert response.status < 300, response.read()
 
 
+def post(host: str, database: str | None, sql: str) -> bytes:
+    """Runs a statement without a driver. Returns the frames of the response, or no bytes after an HTTP error."""
+    headers = {"Content-Type": frames.CONTENT_TYPE} | ({"X-Namespace": database} if database else {})
+    with closing(http.client.HTTPConnection(host, timeout=HANG_LIMIT)) as connection:
+        connection.request("POST", frames.PATH, frames.execute(sql), headers)
+        response = connection.getresponse()
+        return response.read() if response.status == 200 else b""
+
+
 class Cluster(ExitStack):
     """Nodes on loopback addresses, which read `graft.yml` from the directory. Closing the cluster kills them."""
 
-    def __init__(self, directory: Path, *flags: str) -> None:
+    def __init__(self, directory: Path, *flags: str, program: str = PROGRAM) -> None:
         super().__init__()
+        self._command = ["dotnet", program] if program.endswith(".dll") else [program]
         self._flags = flags
         self.directory = directory
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
@@ -76,20 +87,37 @@ class Cluster(ExitStack):
 
     def command(self, *arguments: str, **options: Any) -> str:
         environment = _ENVIRONMENT | {"XDG_CONFIG_HOME": str(self.directory)}
-        return run(*_COMMAND, *arguments, cwd=self.directory, env=environment, **options)
+        return run(*self._command, *arguments, cwd=self.directory, env=environment, **options)
 
     def add_nodes(self, number: int) -> None:
         for _ in range(number):
             self.start(self.reserve_address())
         if number > 1:
-            self.command("status", "--can-restart", self.hosts[0], "--wait", f"{HANG_LIMIT:.0f}s", "-c", self.hosts[0])
+            self.wait_until_healthy()
+
+    def wait_until_healthy(self) -> None:
+        self.command("status", "--can-restart", self.hosts[0], "--wait", f"{HANG_LIMIT:.0f}s", "-c", self.hosts[0])
+
+    def find_leader(self, database: str | None = None) -> str:
+        def is_leader(host: str) -> bool:
+            response = post(host, database, "")
+            return len(response) > 5 and response[4] == frames.DONE and bool(response[5] & frames.LEADER)
+
+        leaders: list[str] = []
+
+        def find() -> bool:
+            leaders.extend(filter(is_leader, self.hosts))
+            return bool(leaders)
+
+        poll(find, "a leader")
+        return leaders[0]
 
     def start(self, host: str) -> None:
         """Starts or restarts a node, and waits until it is ready."""
         log = self.directory / f"{host.replace(':', '-')}.log"
         with log.open("w") as output:
             process = subprocess.Popen(
-                [*_COMMAND, "start", host, "-c", [*self.hosts, host][0], *self._flags],
+                [*self._command, "start", host, "-c", [*self.hosts, host][0], *self._flags],
                 cwd=self.directory,
                 env=_ENVIRONMENT | {"XDG_CONFIG_HOME": str(self.directory)},
                 stdin=subprocess.DEVNULL,
