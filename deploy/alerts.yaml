@@ -303,16 +303,6 @@ groups:
             repeated failovers. A single failover doesn't trigger this alert.
           docs: docs/run/run-files.md#when-a-file-is-replicated
 
-      - alert: GraftApplicationFilesRestored
-        expr: graft_program_files_restored > 0
-        labels: { severity: ticket }
-        annotations:
-          summary: "{{ $labels.instance }} has restored files that were deleted from outside: run graft doctor"
-          description: >-
-            A process outside Graft deleted or replaced a replicated directory, or deleted files just before a failover,
-            and Graft restored the files. Check the report that `graft doctor` names, and then delete the report.
-          docs: docs/run/run-files.md#accidental-deletions
-
       - alert: GraftApplicationFilesSetAside
         expr: graft_health_node_condition{graft_condition="application-aside"} > 0
         labels: { severity: ticket }

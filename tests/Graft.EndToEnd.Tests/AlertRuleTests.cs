@@ -44,7 +44,6 @@ public sealed class AlertRuleTests
         ("WebhookStuck", State("webhook", 3)),
         ("ApplicationDown ApplicationStopped", State("application", 3)),
         ("ApplicationFilesFailing", State("application-files", 3)),
-        ("ApplicationFilesRestored", [new("graft_program_files_restored", "1x35")]),
         ("ApplicationFilesSetAside", State("application-aside", 1)),
         ("ArchiveFailing", State("archive", 3)),
         ("ArchiveLagging", State("archive", 1)),

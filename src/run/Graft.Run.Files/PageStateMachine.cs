@@ -53,6 +53,9 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     public bool IsDiskFull =>
         _replica is TreeReplica tree && _space is { } space && (space.IsShortOf(tree.PartsBytes) || space.IsWaiting);
 
+    /// <summary>The size to which the tree may grow on this node's disk, or 0 if that is unknown.</summary>
+    internal long CapacityBytes => _account?.StateBytesMax ?? 0;
+
     bool IDiskStateMachine.IsUnreadOnFollowers => true;
 
     long IDiskStateMachine.StateBytes => _replica is TreeReplica tree ? tree.View.TotalBytes + tree.PartsBytes : 0;
@@ -222,7 +225,7 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     /// </summary>
     /// <inheritdoc/>
     public bool HasRoomFor(ReadOnlyMemory<byte> command, bool isDiskFull) =>
-        !isDiskFull || PageCommand.FreesSpace(command.Span) || TreeBatchReader.FreesSpace(command);
+        !isDiskFull || PageCommand.FreesSpace(command.Span) || TreeBatchReader.FreesSpace(command, Tree);
 
     // A new cluster switches before its first run, which may be before the other nodes have joined.
     bool ISetupGate.IsSetup(ReadOnlyMemory<byte> command) => PageCommand.IsSwitch(command.Span);

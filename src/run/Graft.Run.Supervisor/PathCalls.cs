@@ -23,7 +23,7 @@ internal sealed class PathCalls(
     private readonly CallerPath _path = new();
     private readonly CallerPath _target = new();
 
-    /// <summary>The calls that must be handled again soon, because a database or path is busy.</summary>
+    /// <summary>The calls that must be handled again soon, because a database is busy.</summary>
     internal Queue<Notification> Delayed { get; } = [];
 
     internal void Open(in Notification call)
@@ -125,18 +125,13 @@ internal sealed class PathCalls(
         PathOutcome outcome = _path.Resolve(call.Process, directory, path, followsLink: false);
         if (outcome != PathOutcome.Exists || _path.Status.Kind == FileKind.Directory)
         {
-            PassRemoval(call, outcome, RemovalCalls.Unlink);
+            PassRemoval(call, outcome);
         }
         else if (TryFind(_path, 0, out int database, out FileRole role) && role != FileRole.Main)
         {
             databases.Handle(database, new HeldCall(call.Id, call.Process, FileOperation.Unlink, role));
         }
-        else if (
-            !superJournals.TryRefuseDeletion(call, _path)
-            && !TryDelayForRename(call, _path)
-            && MayReplace(call, _path)
-            && TryRelease(call, _path)
-        )
+        else if (!superJournals.TryRefuseDeletion(call, _path) && MayReplace(call, _path) && TryRelease(call, _path))
         {
             files.OnDelete(call.Process, _path);
             tracker?.OnReplace(_path);
@@ -152,7 +147,7 @@ internal sealed class PathCalls(
             : PathOutcome.Invalid;
         if (outcome == PathOutcome.Hidden)
         {
-            PassRemoval(call, outcome, RemovalCalls.RemoveDirectory);
+            PassRemoval(call, outcome);
             return;
         }
 
@@ -161,11 +156,6 @@ internal sealed class PathCalls(
             if (roots.IsRoot(_path.Real))
             {
                 refusals.RefuseRedirection(call, _path.Real);
-                return;
-            }
-
-            if (TryDelayForRename(call, _path))
-            {
                 return;
             }
 
@@ -192,7 +182,7 @@ internal sealed class PathCalls(
         PathOutcome outcome = _path.Resolve(call.Process, from.Directory, from.Path, followsLink: false);
         if (outcome != PathOutcome.Exists)
         {
-            PassRemoval(call, outcome, RemovalCalls.Rename);
+            PassRemoval(call, outcome);
             return;
         }
 
@@ -202,9 +192,7 @@ internal sealed class PathCalls(
             Pass(call, outcome);
         }
         else if (
-            !TryDelayForRename(call, _path)
-            && !TryDelayForRename(call, _target)
-            && MayReplace(call, _path)
+            MayReplace(call, _path)
             && MayReplace(call, _target)
             && tracker?.TryRefuseNewName(call, _path.Status.Identity, _path, _target) != true
             && (
@@ -296,27 +284,25 @@ internal sealed class PathCalls(
         }
     }
 
-    private bool TryDelayForRename(in Notification call, CallerPath path)
+    // A call whose target is unknown might refer to a database, so it must fail.
+    private void Pass(in Notification call, PathOutcome outcome)
     {
-        bool isDelayed = tracker?.AwaitsRename(call.Process, path) == true;
-        if (isDelayed)
+        if (outcome == PathOutcome.Hidden)
         {
-            Delayed.Enqueue(call);
+            files.Legacy.OnHiddenCall();
         }
 
-        return isDelayed;
+        _ = outcome == PathOutcome.Unknown ? listener.Finish(call.Id, Linux.TooManyFiles) : listener.Continue(call.Id);
     }
 
-    // A call whose target is unknown might refer to a database, so it must fail.
-    private void Pass(in Notification call, PathOutcome outcome) =>
-        _ = outcome == PathOutcome.Unknown ? listener.Finish(call.Id, Linux.TooManyFiles) : listener.Continue(call.Id);
-
-    private void PassRemoval(in Notification call, PathOutcome outcome, RemovalCalls kind)
+    private void PassRemoval(in Notification call, PathOutcome outcome)
     {
-        if (outcome != PathOutcome.Hidden || tracker?.TryHoldHiddenRemoval(call, kind) != true)
+        if (outcome == PathOutcome.Hidden)
         {
-            Pass(call, outcome);
+            tracker?.OnHiddenRemoval();
         }
+
+        Pass(call, outcome);
     }
 
     // An existing hard link or a bind mount gives a database another path, so the identity is checked too.

@@ -43,11 +43,14 @@ internal sealed class ProgramCalls
         _databases = databases;
         _refusals = refusals;
         var files = new OrdinaryFiles(roots, node, tracker);
+        LegacyHints = files.Legacy;
         _uncovered = new UncoveredDatabases(roots, refusals);
         _superJournals = new SuperJournals(databases, refusals);
         _paths = new PathCalls(listener, databases, roots, files, refusals, _superJournals, tracker);
         _processes = new ProcessCalls(listener, processes, refusals);
     }
+
+    internal LegacyHints LegacyHints { get; }
 
     /// <summary>Whether <see cref="RetryDelayed"/> needs to run soon.</summary>
     internal bool HasDelayed => _paths.Delayed.Count > 0;

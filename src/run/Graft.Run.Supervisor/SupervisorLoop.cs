@@ -197,6 +197,7 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                     break;
                 case NodeMessage.Lease:
                     _lease.Extend((long)message.Number);
+                    _calls.LegacyHints.IsEnabled = !isYes && _tracker is not null;
                     _nextPoll = _hasBegun ? _nextPoll : 0;
                     break;
                 case NodeMessage.Decision:

@@ -42,7 +42,7 @@ internal sealed class ProgramNode : IAsyncDisposable
 
     private ProgramNode(ProgramOptions options, ILogger logger)
     {
-        (_options, _logger) = (options, logger);
+        _logger = logger;
         _files = new ProgramFiles(options.Databases, options.Home, MachineBoot.Read(), message =>
             Log.Warns(logger, message)
         );
@@ -54,6 +54,12 @@ internal sealed class ProgramNode : IAsyncDisposable
             path => _directories?.HasMirroredDatabase(path) == true,
             message => Log.Warns(logger, message)
         );
+        TrashPolicy trash = options.Trash with
+        {
+            FindCapacity = () => _machine.CapacityBytes,
+            Warn = message => Log.Warns(logger, message),
+        };
+        _options = options with { Trash = trash };
     }
 
     internal GraftServer Server => _server ?? throw new InvalidOperationException("The server has not been started.");
@@ -165,7 +171,8 @@ internal sealed class ProgramNode : IAsyncDisposable
                 _options.Excludes,
                 _options.Home,
                 _machine.Tree,
-                _logger
+                _logger,
+                _options.Trash
             )
             {
                 DeleteFormerDatabase = name => _files.TryDeleteReplicated(name, _stop.Token),
@@ -174,11 +181,7 @@ internal sealed class ProgramNode : IAsyncDisposable
             };
         }
 
-        _meter = new ProgramMeter(
-            _server.Node.Id,
-            () => Describe(new NodeVitals()),
-            () => _directories?.Restorations.Exists == true
-        );
+        _meter = new ProgramMeter(_server.Node.Id, () => Describe(new NodeVitals()), () => _directories?.Tree);
         _locator?.ResponseEnded = _meter.RecordResponse;
         foreach ((ListenRule rule, ForwardMode mode) in _options.Doors)
         {

@@ -12,6 +12,7 @@ public sealed class ApplicationTests(Browser browser)
     private const string Program = """
         {"name":"site","leader":"n2","default_database":"shop.db","directories":["data"],"entries":4,"bytes":9000,
          "databases":[{"name":"shop.db","bytes":4096},{"name":"data/cart.db","bytes":4096}],"restoring":false,
+         "trash":{"files":2,"bytes":100,"reach_seconds":30,"retention_seconds":86400,"awaits_restore":false},
          "nodes":[
           {"id":"n1","name":"ann","state":"standby","restarts":3,"last_failure":"It exited with code 7.",
            "last_failure_seconds_ago":30,"pending_bytes":0,"file_problem":null,"notes":["/srv/tmp isn't replicated"]},
@@ -50,6 +51,7 @@ public sealed class ApplicationTests(Browser browser)
         await visit.GoAsync("#/application", "Application");
         await Assertions.Expect(visit.Page.GetByText("site is running on bob.")).ToBeVisibleAsync();
         await Assertions.Expect(Region("Machines")).ToContainTextAsync("It exited with code 7.");
+        await Assertions.Expect(Region("Replicated data")).ToContainTextAsync("2 files, 100 B, reaches back 30 s");
         await Assertions.Expect(Region("Recent output")).ToHaveTextAsync("<b>listening</b>");
         await visit.Page.GetByLabel("Machine", new() { Exact = true }).SelectOptionAsync("n1");
         await Assertions.Expect(Region("Recent output")).ToHaveTextAsync("<b>listening</b> ?node=n1");

@@ -8,6 +8,7 @@ internal sealed class FileLayer : SeedLayer
     private long _steps;
     private long _commits;
     private long _syncs;
+    private long _trashed;
 
     internal override string EventName => "steps";
 
@@ -25,7 +26,12 @@ internal sealed class FileLayer : SeedLayer
             ? run.Exception?.InnerException
             : new InvalidOperationException("The simulation has left its thread.");
         return new SeedOutcome(seed, world.Options, world.Digest, failure?.Message, failure?.StackTrace, () =>
-            (_steps, _commits, _syncs) = (_steps + world.Steps, _commits + world.Commits, _syncs + world.Syncs)
+            (_steps, _commits, _syncs, _trashed) = (
+                _steps + world.Steps,
+                _commits + world.Commits,
+                _syncs + world.Syncs,
+                _trashed + world.Trashed
+            )
         );
     }
 
@@ -36,7 +42,8 @@ internal sealed class FileLayer : SeedLayer
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{_steps} steps, {_commits} commits and {_syncs} syncs confirmed; {seconds:0.0} s"
+                $"{_steps} steps, {_commits} commits and {_syncs} syncs confirmed, "
+                    + $"{_trashed} files found in the trash; {seconds:0.0} s"
             )
         );
 
@@ -48,6 +55,7 @@ internal sealed class FileLayer : SeedLayer
             ["events"] = _steps,
             ["commits"] = _commits,
             ["syncs"] = _syncs,
+            ["trashed"] = _trashed,
             ["seconds"] = seconds,
             ["failures"] = failures,
         };

@@ -38,6 +38,7 @@ internal sealed partial class FileWorld
     private readonly int _interleaving;
     private readonly int _refusals;
     private readonly int _databases;
+    private readonly TrashPolicy _trash;
 
     // The contents that the tree has ever had.
     private readonly HashSet<ulong> _replicated = [];
@@ -56,12 +57,22 @@ internal sealed partial class FileWorld
         int queue = _random.Chance(200) ? _random.Next(4, 20) : int.MaxValue;
         int watches = _random.Chance(100) ? _random.Next(0, 3) : int.MaxValue;
         _databases = _random.Chance(500) ? 100 : 0;
+        bool hasBirthTimes = _random.Chance(850);
+
+        // Even the small bound holds a wipe, whose deletions may each have a folder with parent directories.
+        _trash = _random.Chance(300) ? new() { Retention = TimeSpan.FromMinutes(5), ExtraEntries = 250 } : new();
         _machines = [new Machine(Create()), new Machine(Create())];
         Options =
             $"interleaving {_interleaving}, refusals {_refusals}, queue {queue}, watches {watches}, "
-            + $"databases {_databases}";
+            + $"databases {_databases}, birth times {hasBirthTimes}, retention {_trash.Retention}";
 
-        ModelFileSystem Create() => new(_clock, "s") { QueueLimit = queue, WatchLimit = watches };
+        ModelFileSystem Create() =>
+            new(_clock, "s")
+            {
+                QueueLimit = queue,
+                WatchLimit = watches,
+                HasBirthTimes = hasBirthTimes,
+            };
     }
 
     internal string Options { get; }
@@ -75,6 +86,9 @@ internal sealed partial class FileWorld
 
     /// <inheritdoc cref="ModelSyncs.Confirmed"/>
     internal long Syncs { get; private set; }
+
+    /// <inheritdoc cref="DirectoryHistory.Trashed"/>
+    internal long Trashed { get; private set; }
 
     private bool HasFaults => _refusals > 0 || _commandsUntilCrash <= 0;
 
@@ -114,6 +128,7 @@ internal sealed partial class FileWorld
         )
         {
             SmallFileBytes = 16 << 10,
+            Trash = _trash,
         };
         machine.Mirror = new TreeMirror(machine.Context);
     }
@@ -137,7 +152,6 @@ internal sealed partial class FileWorld
             await DirectoryImport.RunAsync(active.Context!, run, [], CancellationToken.None);
         }
 
-        await Trash.RestoreAsync(_log.Machine.Tree, run, _clock);
         Mirror(active, isFull: true);
         List<ModelInode> rebuilt = RebuildDatabases(active);
         using var sync = new DirectorySync(active.Context!, run);
@@ -146,12 +160,10 @@ internal sealed partial class FileWorld
         {
             History = new DirectoryHistory(active.Files, _log),
             DatabaseShare = _databases,
-
-            // An operator frees a full disk by deleting files, so those deletions overtake the refused changes.
-            OutsideShare = _refusals == 0 ? 400 : 0,
         };
         rebuilt.ForEach(application.AddDatabase);
         application.History.Record();
+        application.History.Check();
         sync.IdentifyDatabases();
         _run = new ActiveRun(active, sync, application, run);
         _run.Supervisor.Settling = () => DeliverHints(_run!);
@@ -166,6 +178,7 @@ internal sealed partial class FileWorld
         // The node processes all of the supervisor's messages before a run ends.
         await WorkAsync(_run, isDue: false);
         Syncs += _run.Syncs.Confirmed;
+        Trashed += application.History.Trashed;
         (active.Files.Interleave, _run) = (null, null);
         application.Exit();
         await EndRunAsync(active, sync, application);
@@ -360,9 +373,9 @@ internal sealed partial class FileWorld
 
     private void OnApplied()
     {
-        (string Path, TreeEntry Entry)[] entries = [.. _log.ListTree(default)];
-        Note($"applied: {string.Join(' ', entries.Select(static each => $"{each.Path}:{each.Entry.Size}"))}");
-        _replicated.UnionWith(entries.Select(each => XxHash3.HashToUInt64(_log.Read(each.Path))));
+        TreeFile[] files = _log.ReadRoots();
+        Note($"applied: {string.Join(' ', files.Select(static each => $"{each.Path}:{each.Entry.Size}"))}");
+        _replicated.UnionWith(files.Select(static each => XxHash3.HashToUInt64(each.Data)));
         if (_run is null)
         {
             return;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text;
 using Graft.Consensus;
 using Graft.Run.Files;
 using Graft.Storage;
@@ -13,6 +14,7 @@ internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
     // The contents of the versions of ordinary files, which the oracles read after every entry.
     private readonly ConcurrentDictionary<ulong, byte[]> _versions = [];
     private ulong _index;
+    private (TreeView? View, TreeFile[] Files) _roots = (null, []);
 
     private LocalPageLog(TimeProvider time)
     {
@@ -75,6 +77,39 @@ internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
                 ListTree(directory.Child(child.Name)).Prepend((directory.Child(child.Name).ToString(), child.Entry))
             );
 
+    /// <summary>Reads all roots, parents first. The array is reused until the tree changes. Not thread-safe.</summary>
+    internal TreeFile[] ReadRoots()
+    {
+        TreeView view = ((TreeReader)Machine.Tree).View;
+        if (!ReferenceEquals(view, _roots.View))
+        {
+            List<TreeFile> files = [];
+            Add(view[0], "");
+            _roots = (view, [.. files]);
+
+            void Add(TreeNode directory, string prefix)
+            {
+                foreach (TreeNode node in directory.Children.Values.Select(id => view[id]))
+                {
+                    string path = prefix + Encoding.UTF8.GetString(node.Name);
+                    if (node.Kind != TreeEntryKind.Directory)
+                    {
+                        files.Add(
+                            new(path, view.EntryOf(node), _versions.GetValueOrDefault(node.Version) ?? Read(path))
+                        );
+                    }
+                    else if (!view.IsInTrash(node))
+                    {
+                        files.Add(new(path, view.EntryOf(node), null));
+                        Add(node, $"{path}/");
+                    }
+                }
+            }
+        }
+
+        return _roots.Files;
+    }
+
     /// <summary>Returns the contents of a file, link or database in the tree, or null.</summary>
     internal byte[]? Read(string path)
     {
@@ -95,3 +130,6 @@ internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
         return bytes;
     }
 }
+
+/// <summary>An entry of the tree, with its contents unless it is a directory.</summary>
+internal sealed record TreeFile(string Path, TreeEntry Entry, byte[]? Data);

@@ -36,9 +36,6 @@ internal sealed partial class ModelApplication
     /// <summary>The share of the steps that concern databases in the directory, per thousand.</summary>
     internal int DatabaseShare { get; init; }
 
-    /// <summary>The share of the deletions that an outside process makes, per thousand.</summary>
-    internal int OutsideShare { get; init; }
-
     internal void Step()
     {
         _files.EndCall();
@@ -307,21 +304,7 @@ internal sealed partial class ModelApplication
     private void Rename(ModelInode inode, ModelInode directory, string name)
     {
         _note($"rename {inode.Path} to {directory.Path}/{name}");
-        HintRemoval(inode);
-        Hint(
-            inode.Kind == LocalKind.Directory ? FileHint.RenamingTo : FileHint.RenamingFileTo,
-            $"{directory.Path}/{name}"
-        );
         _files.Rename(inode, directory, name);
-    }
-
-    private void HintRemoval(ModelInode inode)
-    {
-        Hint(FileHint.Removing, inode.Path);
-        if (inode.Kind == LocalKind.Directory)
-        {
-            Hint(FileHint.RemovingDirectory, inode.Path);
-        }
     }
 
     private void Delete()
@@ -331,15 +314,9 @@ internal sealed partial class ModelApplication
             return;
         }
 
-        bool isOutside = _random.Chance(OutsideShare);
         foreach (ModelInode inode in top.Walk().Reverse().ToArray())
         {
-            _note($"delete {inode.Path}{(isOutside ? " from outside" : "")}");
-            if (!isOutside)
-            {
-                HintRemoval(inode);
-            }
-
+            _note($"delete {inode.Path}");
             _files.Delete(inode);
         }
     }

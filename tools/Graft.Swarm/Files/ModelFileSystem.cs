@@ -16,6 +16,9 @@ internal sealed class ModelFileSystem : ILocalTree
     private readonly ModelClock _clock;
     private readonly SortedSet<ulong> _freeNumbers = [];
     private ModelWatcher? _watcher;
+
+    // The result of Walk, until a name changes.
+    private ModelInode[]? _walked;
     private ulong _lastNumber;
     private uint _lastCookie;
 
@@ -67,8 +70,6 @@ internal sealed class ModelFileSystem : ILocalTree
     public string Describe(TreePath path) => path.ToString();
 
     public LocalStatus Stat(TreePath path) => Resolve(path)?.Status ?? default;
-
-    public long? ReadCreatedNs(TreePath path) => Resolve(path)?.CreatedNs;
 
     public IReadOnlyList<byte[]>? List(TreePath directory)
     {
@@ -142,7 +143,7 @@ internal sealed class ModelFileSystem : ILocalTree
         _watcher?.Add(new FileEvent(kind, IFileWatcher.Missing, Encoding.UTF8.GetBytes(path), IsDirectory: true, 0));
 
     /// <summary>Lists the inodes of all roots, parents first.</summary>
-    internal IEnumerable<ModelInode> Walk() => Roots.SelectMany(static root => root.Walk());
+    internal IEnumerable<ModelInode> Walk() => _walked ??= [.. Roots.SelectMany(static root => root.Walk())];
 
     internal ModelInode? Find(string path)
     {
@@ -158,7 +159,7 @@ internal sealed class ModelFileSystem : ILocalTree
         var inode = new ModelInode(number, kind)
         {
             Attributes = new EntryAttributes(0x1ED, 0, 0, 0),
-            CreatedNs = HasBirthTimes ? _clock.FileTimeNs : null,
+            CreatedNs = HasBirthTimes ? _clock.FileTimeNs : 0,
         };
         Touch(inode);
         Attach(inode, parent, name);
@@ -213,6 +214,7 @@ internal sealed class ModelFileSystem : ILocalTree
     {
         (one.Parent, one.Name, other.Parent, other.Name) = (other.Parent, other.Name, one.Parent, one.Name);
         (one.Parent!.Children[one.Name], other.Parent!.Children[other.Name]) = (one, other);
+        _walked = null;
         ReportRename(other, one);
         return () => ReportRename(one, other);
 
@@ -265,12 +267,14 @@ internal sealed class ModelFileSystem : ILocalTree
     {
         (inode.Parent, inode.Name) = (parent, name);
         parent.Children.Add(name, inode);
+        _walked = null;
         Touch(parent);
     }
 
     private void Detach(ModelInode inode)
     {
         inode.Parent!.Children.Remove(inode.Name);
+        _walked = null;
         Touch(inode.Parent);
         inode.Parent = null;
     }

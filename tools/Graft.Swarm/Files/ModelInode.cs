@@ -25,7 +25,8 @@ internal sealed class ModelInode(ulong number, LocalKind kind)
 
     internal long ChangedNs { get; set; }
 
-    internal long? CreatedNs { get; init; }
+    /// <inheritdoc cref="LocalStatus.CreatedNs"/>
+    internal long CreatedNs { get; init; }
 
     /// <summary>The written ranges that Graft hasn't taken, or null if they are unknown.</summary>
     internal List<(long From, long To)>? Written { get; set; } = [];
@@ -47,7 +48,8 @@ internal sealed class ModelInode(ulong number, LocalKind kind)
 
     internal string Path => Parent is null ? Name : $"{Parent.Path}/{Name}";
 
-    internal LocalStatus Status => new(Kind, Number, Data.Length, Attributes, ChangedNs, Links);
+    internal LocalStatus Status =>
+        new(Kind, Number, Data.Length, Attributes, ChangedNs, Links) { CreatedNs = CreatedNs };
 
     /// <summary>This inode and everything inside it, parents first.</summary>
     internal IEnumerable<ModelInode> Walk() => Children.Values.SelectMany(static child => child.Walk()).Prepend(this);

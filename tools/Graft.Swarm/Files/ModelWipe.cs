@@ -4,18 +4,15 @@ using Graft.Run.Files;
 
 namespace Graft.Swarm;
 
-/// <summary>Deletes the directories from outside during several rounds, and checks that Graft restores them.</summary>
+/// <summary>Deletes the directories from outside during several rounds, and checks their restore.</summary>
 internal sealed class ModelWipe(ModelFileSystem files, DirectorySync sync, LocalPageLog log, ModelClock clock)
 {
     internal async Task RunAsync(SeededRandom random)
     {
-        // The earlier outside deletions become final, and must not return.
-        for (int i = 0; i < 3; i++)
-        {
-            await WorkAfterAsync(Trash.RetentionMax);
-        }
-
-        ModelCheck.True(!sync.Trash.Exists, "the trash must be emptied");
+        // The earlier deletions must be too old to return.
+        await WorkAfterAsync(TimeSpan.FromSeconds(3));
+        clock.Advance(TimeSpan.FromSeconds(3));
+        DateTimeOffset began = clock.GetUtcNow();
         string[] before = DescribeTree();
         foreach (ModelInode inode in files.Walk().Reverse().ToArray())
         {
@@ -26,7 +23,9 @@ internal sealed class ModelWipe(ModelFileSystem files, DirectorySync sync, Local
             }
         }
 
-        await Trash.RestoreAsync(log.Machine.Tree, await log.BeginRunAsync(), clock);
+        PageRun run = await log.BeginRunAsync();
+        TimeSpan age = clock.GetUtcNow() - began + TimeSpan.FromSeconds(1);
+        await TrashRestoration.Select(log.Machine.Tree, age, clock.GetUtcNow()).ApplyAsync(run, clock);
         string[] after = DescribeTree();
         ModelCheck.True(
             before.SequenceEqual(after, StringComparer.Ordinal),

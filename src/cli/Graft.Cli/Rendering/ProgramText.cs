@@ -1,6 +1,5 @@
 using System.Text.Json;
 using Graft.Network;
-using Graft.Run;
 
 namespace Graft.Cli;
 
@@ -18,9 +17,6 @@ internal static class ProgramText
         }
 
         Condition state = health.Conditions.First(static each => each.Kind == ApplicationRules.Application);
-        bool wasRestored = health.Conditions.Any(static each =>
-            each.Reason.Contains(RestorationReport.Summary, StringComparison.Ordinal)
-        );
         return "application "
             + PlainText.Of(
                 state.State == ConditionState.Unknown
@@ -36,7 +32,11 @@ internal static class ProgramText
                     : ""
             )
             + $"\n{string.Concat(health.Conditions.Select(ProblemOf))}"
-            + (wasRestored ? $"files were deleted from outside and restored; {Condition.SeeDoctor}\n" : "");
+            + (
+                TrashRules.DescribeContents(TrashRules.FindReport(health.Facts.Vitals)) is { } trash
+                    ? $"trash has {trash}\n"
+                    : ""
+            );
     }
 
     /// <summary>Returns the application's state as it appears in JSON, or null if there is no application.</summary>
@@ -64,6 +64,7 @@ internal static class ProgramText
             }
 
             json.WriteNumber("restarts", verdict.Restarts);
+            WriteTrash(json, TrashRules.FindReport(health.Facts.Vitals));
             json.WriteEndObject();
         }
     }
@@ -88,6 +89,19 @@ internal static class ProgramText
         if (own.ProgramFileProblem.Length > 0)
         {
             json.WriteString("fileProblem", own.ProgramFileProblem);
+        }
+    }
+
+    private static void WriteTrash(Utf8JsonWriter json, NodeVitals? report)
+    {
+        if (report is not null)
+        {
+            json.WriteStartObject("trash");
+            json.WriteNumber("files", TrashRules.Files.Number(report) ?? 0);
+            json.WriteNumber("bytes", TrashRules.Bytes.Number(report) ?? 0);
+            json.WriteNumber("reachSeconds", TrashRules.ReachSeconds.Number(report) ?? 0);
+            json.WriteNumber("retentionSeconds", TrashRules.RetentionSeconds.Number(report) ?? 0);
+            json.WriteEndObject();
         }
     }
 

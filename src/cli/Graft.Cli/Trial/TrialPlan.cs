@@ -24,6 +24,7 @@ internal sealed class TrialPlan
         "--database",
         "--files",
         "--exclude",
+        "--keep-deleted",
         "--health",
         "--health-grace",
         "--stop-signal",

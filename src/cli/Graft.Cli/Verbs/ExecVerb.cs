@@ -37,6 +37,8 @@ internal static class ExecVerb
                 "exits. The -q option disables repairs: graft exec lets the application restart,",
                 "and on a standby machine, it skips your command and exits with code 0. If you",
                 "install the same cron job on every machine, use graft exec -q in that job.",
+                "If the cluster is too full to replicate the application's files, graft exec",
+                "without -q also stops the application, so that your command can delete files.",
                 "Your command runs as the same operating system user as the application. Only",
                 "that user and root can use graft exec.",
             ],

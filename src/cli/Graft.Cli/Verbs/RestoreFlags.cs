@@ -8,9 +8,11 @@ namespace Graft.Cli;
 /// <summary>Declares the arguments of <c>graft restore</c>, and parses them into a request.</summary>
 internal sealed class RestoreFlags
 {
-    private readonly Argument<string> _source = new("file")
+    private readonly Argument<string?> _source = new("file")
     {
-        Description = "A SQLite database, a SQL dump, or the directory or URL of an archive",
+        Description =
+            "A SQLite database, a SQL dump, or the directory or URL of an archive. Required, except with --deleted",
+        Arity = ArgumentArity.ZeroOrOne,
     };
 
     private readonly Option<bool> _dryRun = new("--dry-run") { Description = "Print the plan without making changes" };
@@ -44,9 +46,9 @@ internal sealed class RestoreFlags
     private readonly Option<string?> _to = new("--to")
     {
         Description =
-            "Write the restored data to this path instead of the cluster. When restoring from an archive, specify "
-            + "a path that doesn't exist yet. When restoring a backup of a custom state machine, specify an empty "
-            + "data directory",
+            "Write the restored data to this path instead of the cluster. When restoring from an archive or with "
+            + "--deleted, specify a path that doesn't exist yet. When restoring a backup of a custom state machine, "
+            + "specify an empty data directory",
         HelpName = "path",
     };
 
@@ -59,6 +61,14 @@ internal sealed class RestoreFlags
     {
         Description = "Restore only this replicated directory of a graft run application",
         HelpName = "name",
+    };
+
+    private readonly Option<string?> _deleted = new(DeletedRestore.Flag)
+    {
+        Description =
+            "Instead of a backup, restore the files that were deleted from the directories of a graft run application "
+            + "within this time, such as 10m",
+        HelpName = "age",
     };
 
     private readonly Option<string?> _accounts = new("--accounts")
@@ -91,7 +101,7 @@ internal sealed class RestoreFlags
             [_dryRun, _yes, _copy, _noCopy, EncryptionFlags.Encrypt, EncryptionFlags.NoEncrypt, ExtensionFlag.Option],
             verb.Options.Add
         );
-        Array.ForEach<Option>([_files, _before, _at, _to, _allowsOlder, _accounts], verb.Options.Add);
+        Array.ForEach<Option>([_files, _deleted, _before, _at, _to, _allowsOlder, _accounts], verb.Options.Add);
         Archive.AddTo(verb);
         verb.Options.Add(_all);
         verb.Options.Add(_as);
@@ -99,7 +109,42 @@ internal sealed class RestoreFlags
 
     /// <summary>Opens the source, and decrypts it if necessary.</summary>
     internal Task<BackupInput> OpenAsync(Invocation run, CancellationToken cancellation) =>
-        BackupInput.OpenAsync(run, run.Typed.GetValue(_source)!, cancellation);
+        BackupInput.OpenAsync(
+            run,
+            run.Typed.GetValue(_source)
+                ?? throw Failure.Usage($"missing argument for graft restore: {_source.Name}", "graft help restore"),
+            cancellation
+        );
+
+    /// <summary>Parses a command line with <c>--deleted</c>, or returns null if the flag is absent.</summary>
+    /// <exception cref="FailureException">A value or a combination of flags is invalid.</exception>
+    internal DeletedRestore? ReadDeleted(Invocation run)
+    {
+        ParseResult typed = run.Typed;
+        if (typed.GetValue(_deleted) is not { } age)
+        {
+            return null;
+        }
+
+        Option[] allowed = typed.GetValue(_to) is null ? [_deleted, _yes, _dryRun] : [_deleted, _yes, _to];
+        string? conflict =
+            typed.GetValue(_source) is { } source ? $"a backup, but '{source}' was specified"
+            : run.DatabaseFlag is not null ? "--database"
+            : typed
+                .CommandResult.Command.Options.Except(allowed)
+                .FirstOrDefault(option => typed.GetResult(option) is { Implicit: false })
+                ?.Name;
+        return conflict is null
+            ? new(
+                DeletedRestore.ReadPeriod(age, _deleted.Name),
+                typed.GetValue(_to),
+                typed.GetValue(_dryRun),
+                typed.GetValue(_yes)
+            )
+            : throw Failure.Usage(
+                $"{_deleted.Name}{(conflict == _dryRun.Name ? " with --to" : "")} can't be combined with {conflict}"
+            );
+    }
 
     /// <summary>Parses and validates the command line, without contacting the cluster.</summary>
     /// <exception cref="FailureException">A value or a combination of flags is invalid.</exception>

@@ -16,6 +16,7 @@ internal static class RestoreVerb
                 "graft restore s3://acme/graft --before 48214 --to orders.db",
                 "graft restore s3://acme/graft --database shop",
                 "graft restore s3://acme/graft --all",
+                "graft restore --deleted 10m",
             ],
             Remarks =
             [
@@ -40,12 +41,21 @@ internal static class RestoreVerb
                 "application's files, pass a directory to graft restore. Restoring several files",
                 "is not atomic, so repeat the restore if it is interrupted.",
                 "For details, run graft help run-backups.",
+                "--deleted restores the newest deleted version of each path that is free, whoever",
+                "deleted it, and replaces nothing. With --to, it copies the deleted files to a new",
+                "directory, and the application keeps running. See graft help run-files.",
             ],
         };
         var flags = new RestoreFlags();
         flags.AddTo(verb);
         return verbs.With(verb, async (run, cancellation) =>
         {
+            if (flags.ReadDeleted(run) is { } deleted)
+            {
+                await deleted.RunAsync(run, cancellation);
+                return 0;
+            }
+
             using BackupInput input = await flags.OpenAsync(run, cancellation);
             try
             {

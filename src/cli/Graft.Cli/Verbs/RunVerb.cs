@@ -3,6 +3,7 @@ using System.Net;
 using Graft.Archive;
 using Graft.Network;
 using Graft.Run;
+using Graft.Run.Files;
 using Graft.Server;
 
 namespace Graft.Cli;
@@ -43,6 +44,14 @@ internal static class RunVerb
         Description =
             "At the cluster's first start, use this machine's databases and files, even if other machines have "
             + "different ones or haven't responded. Never replaces data that the cluster has",
+    };
+
+    private static readonly Option<string?> KeepDeleted = new("--keep-deleted")
+    {
+        Description =
+            "How long the cluster keeps the files that are deleted from a --files directory, for graft restore "
+            + "--deleted. 0 keeps none (default 24h)",
+        HelpName = "time",
     };
 
     private static readonly Option<bool> KeepWal = new("--keep-wal")
@@ -130,7 +139,7 @@ internal static class RunVerb
         )
         {
             Arguments = { Words },
-            Options = { Files, Exclude, Database, Listen, TrustProxy, ListenProxy, ListenBytes },
+            Options = { Files, Exclude, KeepDeleted, Database, Listen, TrustProxy, ListenProxy, ListenBytes },
             Examples =
             [
                 "graft run --trial --database db.sqlite3 --listen :8000=8001 \\",
@@ -247,6 +256,7 @@ internal static class RunVerb
             Excludes = excludes,
             Databases = RunPaths.ReadDatabases(run.Typed.GetValue(Database) ?? [], roots, excludes),
             Adopts = run.Typed.GetValue(Adopt),
+            Trash = ReadTrash(run.Typed.GetValue(KeepDeleted), roots),
             KeepsWal = run.Typed.GetValue(KeepWal),
             Doors =
             [
@@ -262,6 +272,11 @@ internal static class RunVerb
             Home = home,
         };
     }
+
+    private static TrashPolicy ReadTrash(string? retention, ProgramRoot[] roots) =>
+        retention is null ? new TrashPolicy()
+        : roots.Length == 0 ? throw Failure.Usage($"{KeepDeleted.Name} requires {Files.Name}")
+        : new TrashPolicy { Retention = DeletedRestore.ReadPeriod(retention, KeepDeleted.Name) };
 
     private static StopPolicy ReadStop(ParseResult typed)
     {

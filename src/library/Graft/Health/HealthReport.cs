@@ -32,6 +32,7 @@ internal sealed class HealthReport
         ArchiveHistoryRules.Rules,
         ArchiveEncryptionRules.Rules,
         ApplicationRules.Rules,
+        TrashRules.Rules,
         CertificateRules.Rules,
         CredentialFileRules.Rules,
         AccessRules.Rules,

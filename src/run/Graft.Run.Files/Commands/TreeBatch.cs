@@ -32,7 +32,6 @@ internal sealed class TreeBatch(int commandBytesMax)
 
     private readonly ArrayBufferWriter<byte> _operations = new();
     private readonly int _bytesMax = Math.Min(commandBytesMax - HeadBytes, OperationBytesMax);
-    private bool _onlyFreesSpace = true;
 
     /// <summary>The number of operations, which is also the position of the next one.</summary>
     internal int Count { get; private set; }
@@ -99,8 +98,7 @@ internal sealed class TreeBatch(int commandBytesMax)
 
     /// <summary>Moves an entry with everything inside it, replacing whatever is at the target.</summary>
     internal bool TryAddMove(TreePath from, TreePath to) =>
-        TryBegin(TreeOperationKind.Move, SizeOf(from) + SizeOf(to), leavesTrash: from.Root == TreePath.Trash)
-        && Put(from).Put(to).End();
+        TryBegin(TreeOperationKind.Move, SizeOf(from) + SizeOf(to)) && Put(from).Put(to).End();
 
     /// <summary>Deletes an entry with everything inside it. A missing path is not an error.</summary>
     internal bool TryAddDelete(TreePath path) => TryBegin(TreeOperationKind.Delete, SizeOf(path)) && Put(path).End();
@@ -143,12 +141,9 @@ internal sealed class TreeBatch(int commandBytesMax)
     {
         byte[] bytes = GC.AllocateUninitializedArray<byte>(HeadBytes + Length);
         Span<byte> body = bytes.AsSpan(HeadBytes);
-
-        // A node with a full disk recognizes deletions without decompressing them.
         int length = 0;
         bool isCompressed =
             Length >= CompressedBytesMin
-            && !_onlyFreesSpace
             && Snappy.TryCompress(_operations.WrittenSpan, body, out length)
             && length < Length;
         if (!isCompressed)
@@ -166,12 +161,12 @@ internal sealed class TreeBatch(int commandBytesMax)
     internal void Clear()
     {
         _operations.ResetWrittenCount();
-        (Count, HasOnlyWrites, _onlyFreesSpace) = (0, true, true);
+        (Count, HasOnlyWrites) = (0, true);
     }
 
     private static int SizeOf(TreePath path) => sizeof(ushort) + path.Bytes.Length;
 
-    private bool TryBegin(TreeOperationKind kind, int bytes, bool leavesTrash = false)
+    private bool TryBegin(TreeOperationKind kind, int bytes)
     {
         if (Count == OperationsMax || 1L + bytes > _bytesMax - Length)
         {
@@ -179,7 +174,6 @@ internal sealed class TreeBatch(int commandBytesMax)
         }
 
         HasOnlyWrites &= kind == TreeOperationKind.Write;
-        _onlyFreesSpace &= leavesTrash || kind is TreeOperationKind.Delete or TreeOperationKind.Discard;
         _operations.GetSpan(1 + bytes)[0] = (byte)kind;
         _operations.Advance(1);
         return true;

@@ -20,28 +20,45 @@ internal sealed class TreeBatchReader
     /// <summary>Returns the uncompressed size of a batch's operations.</summary>
     internal static int LengthOf(ReadOnlySpan<byte> batch) => BinaryPrimitives.ReadInt32LittleEndian(batch[11..]);
 
-    /// <summary>Returns whether a command is an uncompressed batch that only deletes and discards.</summary>
-    /// <remarks>Moves out of the trash also count, because the application can't start before them.</remarks>
-    internal static bool FreesSpace(ReadOnlyMemory<byte> command)
+    /// <summary>Returns whether a command is a batch that a cluster with full disks must accept.</summary>
+    /// <remarks>
+    /// A move to the trash counts as a deletion, because the next write that lacks space expires the trash. A batch may
+    /// also have other changes if it deletes at least its own size, so that a line in a log doesn't block a deletion.
+    /// </remarks>
+    /// <param name="command">The command.</param>
+    /// <param name="tree">The present tree.</param>
+    internal static bool FreesSpace(ReadOnlyMemory<byte> command, ITreeReader tree)
     {
-        if (!IsBatch(command.Span) || command.Span[10] != (byte)PagePacking.None)
+        var reader = new TreeBatchReader();
+        if (!reader.TryBegin(command))
         {
             return false;
         }
 
-        var reader = new TreeBatchReader();
-        bool freesSpace = reader.TryBegin(command);
-        while (freesSpace && !reader.IsAtEnd)
+        (bool grows, long freed) = (false, 0);
+        while (!reader.IsAtEnd)
         {
-            freesSpace =
-                reader.TryRead() is { } operation
-                && (
-                    operation.Kind is TreeOperationKind.Delete or TreeOperationKind.Discard
-                    || (operation.Kind == TreeOperationKind.Move && operation.Path.Root == TreePath.Trash)
-                );
+            if (reader.TryRead() is not { } operation)
+            {
+                return false;
+            }
+
+            bool isInTrash = operation.Path.Root == TreePath.Trash;
+            bool deletes = operation.Kind switch
+            {
+                TreeOperationKind.Delete => true,
+                TreeOperationKind.Move => new TreePath(operation.Bytes).Root == TreePath.Trash,
+                _ => false,
+            };
+            freed += deletes && !isInTrash && freed < LengthOf(command.Span) ? tree.Measure(operation.Path).Bytes : 0;
+            grows |=
+                !deletes
+                && !isInTrash
+                && operation.Kind
+                    is not (TreeOperationKind.Discard or TreeOperationKind.Attributes or TreeOperationKind.Restoring);
         }
 
-        return freesSpace;
+        return !grows || freed >= LengthOf(command.Span);
     }
 
     /// <summary>Starts to read a batch. The operations of the previous batch become invalid.</summary>

@@ -3,7 +3,7 @@ namespace Graft.Run.Files;
 /// <summary>Reads this node's replica of the tree. Thread-safe.</summary>
 internal interface ITreeReader
 {
-    /// <summary>Whether a restore of the tree has begun and not finished.</summary>
+    /// <summary>Whether a restore of the tree has begun and not finished, or is awaited after a wipe.</summary>
     bool IsRestoring { get; }
 
     /// <summary>
@@ -11,11 +11,23 @@ internal interface ITreeReader
     /// </summary>
     DateTimeOffset? CompleteSince { get; }
 
-    /// <summary>The number of directories, files, links and databases.</summary>
+    /// <summary>The number of directories, files, links and databases, including the trash.</summary>
     int EntryCount { get; }
 
-    /// <summary>The total size of all entries, in bytes.</summary>
+    /// <summary>The number of databases, including the trash.</summary>
+    int DatabaseCount { get; }
+
+    /// <summary>The total size of all entries in bytes, including the trash.</summary>
     long TotalBytes { get; }
+
+    /// <summary>The size of <see cref="TreePath.Trash"/>.</summary>
+    TreeSize TrashSize { get; }
+
+    /// <summary>The earliest <see cref="TrashFolder.Time"/>, or null if the trash has no folder.</summary>
+    DateTimeOffset? OldestDeletion { get; }
+
+    /// <summary>Returns the size of an entry and everything inside it, which is zero if the path is missing.</summary>
+    TreeSize Measure(TreePath path);
 
     /// <summary>Looks up an entry. The empty path has none.</summary>
     bool TryFind(TreePath path, out TreeEntry entry);
@@ -30,8 +42,8 @@ internal interface ITreeReader
     /// </summary>
     IReadOnlyList<(byte[] Name, TreeEntry Entry)> List(TreePath directory);
 
-    /// <summary>Lists the paths of all databases, in byte order.</summary>
-    IReadOnlyList<TreePath> ListDatabases();
+    /// <summary>Lists the paths of the databases in the roots or else in the trash, in byte order.</summary>
+    IReadOnlyList<TreePath> ListDatabases(bool inTrash = false);
 
     /// <summary>
     /// Lists the entries that were created, published, moved or given new attributes, with parents before their

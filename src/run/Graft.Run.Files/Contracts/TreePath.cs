@@ -17,7 +17,7 @@ internal readonly record struct TreePath(ReadOnlyMemory<byte> Bytes)
 
     internal const byte Separator = (byte)'/';
 
-    /// <summary>The hidden root that briefly keeps the files that outside processes have deleted.</summary>
+    /// <summary>The hidden root that keeps deleted entries until they expire.</summary>
     internal static TreePath Trash { get; } = Of(".graft-trash");
 
     internal bool IsEmpty => Bytes.IsEmpty;

@@ -246,7 +246,7 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
             {
                 IsRunOver = outcome.Outcome == PageOutcome.RunIsOver,
                 IsPartial = outcome.Index != 0,
-                IsUnknown = outcome.IsUnknown,
+                IsDiskFull = outcome.IsDiskFull,
             };
         }
 
@@ -268,13 +268,10 @@ internal sealed class BatchRefusedException(TreePath path, string reason) : Exce
     /// <summary>The path of the operation, which is empty if it has none.</summary>
     internal TreePath Path => path;
 
-    /// <summary>What the operator can do.</summary>
-    internal string Remedy { get; init; } = "Free disk space on the nodes, delete the file, or skip it with --exclude.";
-
     internal bool IsRunOver { get; init; }
 
-    /// <inheritdoc cref="BatchOutcome.IsUnknown"/>
-    internal bool IsUnknown { get; init; }
+    /// <inheritdoc cref="BatchOutcome.IsDiskFull"/>
+    internal bool IsDiskFull { get; init; }
 
     /// <summary>Whether the batch is in the log, so that its earlier operations were applied.</summary>
     internal bool IsPartial { get; init; }

@@ -10,7 +10,7 @@ internal sealed partial class ChangeTracker
     private readonly List<FileEvent> _events = [];
 
     // The two halves of a rename aren't queued atomically (inotify(7)), so a second half can arrive in a later drain.
-    private readonly Dictionary<uint, (NameChange Move, DirtyPath Changes)> _unpaired = [];
+    private readonly Dictionary<uint, DirtyPath> _unpaired = [];
 
     // The sequence number of each inode's last sync, until that is published.
     private Dictionary<ulong, long> _synced = [];
@@ -51,31 +51,6 @@ internal sealed partial class ChangeTracker
                     // Writes through a memory mapping have no event.
                     Mark(path, new DirtyPath { WrittenAt = Next });
                     break;
-                case FileHint.Removing:
-                    Removals.Announce(path, MayLackEvents(path.Parent), IsUnchanged(path), inode: process);
-                    RequestPassIfLate(path);
-                    break;
-                case FileHint.RemovingDirectory or FileHint.MovingOut:
-                    Removals.AnnounceKind(path, hint);
-                    RequestPassIfLate(path);
-                    break;
-                case FileHint.RenamingFileTo:
-                    Removals.AnnounceTarget(path, hint, MayLackEvents(path.Parent));
-                    Mark(path.Root);
-                    break;
-                case FileHint.RemovingHidden:
-                    Removals.AnnounceHidden((HiddenCalls)process);
-                    break;
-                case FileHint.RenameFailed:
-                    Removals.Retract(path);
-                    MarkName(path);
-                    break;
-                case FileHint.RenamingTo
-                or FileHint.Exchanging
-                    when Removals.AnnounceTarget(path, hint, MayLackEvents(path.Parent)) is { } source:
-                    MarkName(source);
-                    MarkName(path);
-                    break;
             }
         }
     }
@@ -100,22 +75,6 @@ internal sealed partial class ChangeTracker
             {
                 Changes = seen.Changes.Merge(new DirtyPath { WrittenAt = _synced.GetValueOrDefault(inode) }),
             };
-        }
-    }
-
-    // A file brings its changes to each of its paths, and leaves them there. A sync names no path.
-    private bool IsUnchanged(TreePath path) =>
-        _dirty.GetValueOrDefault(path) is var changes
-        && Math.Max(changes.ReplacedAt, Math.Max(changes.WrittenAt, changes.ClosedAt)) <= PublishedAt
-        && _synced.Count == 0
-        && !MayLackEvents(path);
-
-    // A pass replays only the hints that precede it, so a hint that may follow its call needs another pass.
-    private void RequestPassIfLate(TreePath path)
-    {
-        if (_dirty.ContainsKey(path) || MayLackEvents(path))
-        {
-            Mark(path.Root);
         }
     }
 
@@ -187,22 +146,10 @@ internal sealed partial class ChangeTracker
 
     private void OnDirectoryEvent(in FileEvent change)
     {
-        DirtyPath? moved = null;
-        if (
-            change.Kind == FileEventKind.MovedTo
-            && _unpaired.Remove(change.Cookie, out (NameChange Move, DirtyPath Changes) source)
-        )
-        {
-            TreePath? target = _watches.PathOf(change);
-            Removals.OnRenamed(
-                source.Move,
-                target,
-                target is { } to && !IsIgnored(to, change.IsDirectory),
-                wasUnwatched: MayLackEvents(target?.Parent ?? default)
-            );
-            moved = source.Changes;
-        }
-
+        DirtyPath? moved =
+            change.Kind == FileEventKind.MovedTo && _unpaired.Remove(change.Cookie, out DirtyPath source)
+                ? source
+                : null;
         if (_watches.PathOf(change) is not { } path)
         {
             return;
@@ -221,19 +168,9 @@ internal sealed partial class ChangeTracker
         switch (change.Kind)
         {
             case FileEventKind.Created or FileEventKind.MovedTo:
-                Removals.OnCreated(path, isMoved: change.Kind == FileEventKind.MovedTo);
                 MarkName(path, change.IsDirectory ? new() { ScanAt = Next } : moved ?? new() { ReplacedAt = Next });
                 break;
             case FileEventKind.Deleted:
-                // After an unpublished rename, the tree's entry at this path may be the only copy of another file.
-                Removals.OnDeleted(
-                    path,
-                    change.IsDirectory,
-                    !change.IsDirectory
-                        && _dirty.GetValueOrDefault(path).NamedAt <= PublishedAt
-                        && !NeedsScan(path, PublishedAt),
-                    mayBeHidden: !NeedsScan(path, PublishedAt)
-                );
                 MarkName(path);
                 break;
             case FileEventKind.MovedFrom:
@@ -252,20 +189,10 @@ internal sealed partial class ChangeTracker
             _unpaired.Clear();
         }
 
-        // An entry that seems to leave the roots may have moved to a place without a watch.
-        bool isWatched = !NeedsScan(path, PublishedAt);
-        NameChange move = Removals.OnMovedFrom(
-            path,
-            change.IsDirectory,
-            mayBeHidden: isWatched,
-            mayLackTarget: _watches.HasUnwatched || _scanRequestedAt > PublishedAt
-        );
-
         // A file takes its changes along, unless some may have had no event.
-        _unpaired[change.Cookie] = (
-            move,
-            isWatched ? _dirty.GetValueOrDefault(path) : new DirtyPath { ReplacedAt = Next }
-        );
+        _unpaired[change.Cookie] = NeedsScan(path, PublishedAt)
+            ? new DirtyPath { ReplacedAt = Next }
+            : _dirty.GetValueOrDefault(path);
         MarkName(path, new DirtyPath { ScanAt = change.IsDirectory ? Next : 0 });
         if (change.IsDirectory)
         {
@@ -293,7 +220,6 @@ internal sealed partial class ChangeTracker
     {
         _watches.ForgetAll();
         _unpaired.Clear();
-        Removals.OnEventsLost();
         if (_dirty.Count > DirtyPathsMax)
         {
             _dirty.Clear();
@@ -326,7 +252,7 @@ internal sealed partial class ChangeTracker
     private void MarkName(TreePath path, DirtyPath changes = default)
     {
         _watches.Links.RemovePath(path);
-        Mark(path, changes with { NamedAt = Next });
+        Mark(path, changes);
         _namesChangedAt = _sequence;
         if (!path.IsRoot)
         {
@@ -337,7 +263,6 @@ internal sealed partial class ChangeTracker
     private void Mark(TreePath path, DirtyPath changes = default)
     {
         _sequence++;
-        _scanRequestedAt = Math.Max(_scanRequestedAt, changes.ScanAt);
         _dirty[path] = _dirty.GetValueOrDefault(path).Merge(changes);
         _fresh.Add(path);
         _changedSince ??= _context.Time.GetTimestamp();

@@ -21,7 +21,6 @@ internal sealed partial class ChangeTracker : IDisposable
     private HashSet<int> _linked = [];
     private long _sequence;
     private long _namesChangedAt;
-    private long _scanRequestedAt;
     private (long Sequence, long TimeNs) _taken;
 
     // The timestamp of the first change since the last take.
@@ -33,15 +32,12 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         _context = context;
         _watches = new DirectoryWatches(context.Local.CreateWatcher(), context.Time);
-        Removals = new RemovalLedger(context.Time);
         Databases = new TrackedDatabases(context);
         _settledNs = context.NowNs - SyncContext.TimestampErrorNs;
         Reset();
     }
 
     internal TrackedDatabases Databases { get; }
-
-    internal RemovalLedger Removals { get; }
 
     /// <summary>The sequence number up to which all changes are in the tree.</summary>
     internal long PublishedAt { get; private set; }
@@ -107,16 +103,6 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <inheritdoc cref="IFileHints.IsScanPending"/>
-    internal bool IsScanPending()
-    {
-        lock (_gate)
-        {
-            Drain();
-            return _scanRequestedAt > PublishedAt;
-        }
-    }
-
     /// <summary>Processes events, and returns whether a background round is due.</summary>
     internal bool Poll()
     {
@@ -126,7 +112,6 @@ internal sealed partial class ChangeTracker : IDisposable
             if (_context.Time.GetElapsedTime(_lastExpiry) >= ExpiryInterval)
             {
                 _lastExpiry = _context.Time.GetTimestamp();
-                Removals.Expire(TimeSpan.FromTicks((_context.NowNs - _settledNs) / TimeSpan.NanosecondsPerTick));
                 if (_dirty.Count == 0)
                 {
                     _watches.Links.ExpireHints(TimeSpan.Zero);
@@ -152,16 +137,6 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Processes the queued events, and returns a history with an entry's latest renames.</summary>
-    internal NameHistory GetLatestHistory(TreePath origin, bool isDirectory)
-    {
-        lock (_gate)
-        {
-            Drain();
-            return Removals.GetLatestHistory(origin, isDirectory, MayLackEvents, FindKind);
-        }
-    }
-
     /// <summary>
     /// Returns the paths that may have changed since the previous call, and the numbers of the files that were linked.
     /// </summary>
@@ -175,7 +150,6 @@ internal sealed partial class ChangeTracker : IDisposable
             long nowNs = _context.NowNs;
             Drain();
             Array.ForEach(_watches.TakeUnwatched(), MarkForScan);
-            Removals.BeginPass(MayLackEvents, IsStored, FindKind);
             MarkSynced(locate);
             (TreePath, bool)[] paths = [.. _fresh.Select(path => (path, _dirty[path].ScanAt > _taken.Sequence))];
             HashSet<int> linked = _linked;
@@ -205,7 +179,6 @@ internal sealed partial class ChangeTracker : IDisposable
     {
         lock (_gate)
         {
-            Removals.Confirm();
             PublishedAt = _taken.Sequence;
             _synced = _synced.Where(each => each.Value > PublishedAt).ToDictionary();
             foreach (TreePath path in _dirty.Keys)
@@ -333,15 +306,6 @@ internal sealed partial class ChangeTracker : IDisposable
         }
     }
 
-    /// <summary>Returns whether unpublished events at a path may have been missed.</summary>
-    internal bool NeedsScan(TreePath path)
-    {
-        lock (_gate)
-        {
-            return MayLackEvents(path);
-        }
-    }
-
     internal TreePath[] ListDirty(int countMax)
     {
         lock (_gate)
@@ -349,24 +313,6 @@ internal sealed partial class ChangeTracker : IDisposable
             return [.. _dirty.Keys.Take(countMax)];
         }
     }
-
-    private bool IsStored(TreePath path) =>
-        _context.Tree.TryFind(path, out _) || _context.Tree.TryFind(Trash.PathOf(path), out _);
-
-    // The pass reports the failure when it reads the path.
-    private LocalKind? FindKind(TreePath path)
-    {
-        try
-        {
-            return _context.Local.Stat(path).Kind;
-        }
-        catch (IOException)
-        {
-            return null;
-        }
-    }
-
-    private bool MayLackEvents(TreePath directory) => NeedsScan(directory, PublishedAt);
 
     // Returns whether a scan of the path or of a directory above it was requested after a sequence number.
     private bool NeedsScan(TreePath path, long sequence)

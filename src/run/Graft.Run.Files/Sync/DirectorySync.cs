@@ -18,6 +18,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     private readonly SyncContext _context;
     private readonly ChangeTracker _tracker;
     private readonly SyncRound _round;
+    private readonly Trash _trash;
     private readonly Queue<Arrival> _arrivals = new();
 
     // The commits that no round has admitted yet.
@@ -39,8 +40,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     {
         _context = context;
         _tracker = new ChangeTracker(_context);
-        _round = new SyncRound(_context, _tracker, run);
-        Trash = new Trash(_context, _tracker, run);
+        _trash = new Trash(context.Tree, run, context.Trash, context.Time);
+        _round = new SyncRound(_context, _tracker, run, _trash);
+        run.FreeSpace = _trash.FreeSpaceAsync;
         _lastSweep = _lastRound = context.Time.GetTimestamp();
     }
 
@@ -65,7 +67,8 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <inheritdoc cref="ChangeTracker.HasUnwatched"/>
     internal bool HasUnwatched => _tracker.HasUnwatched;
 
-    internal Trash Trash { get; }
+    /// <inheritdoc cref="SyncRound.IsDiskFull"/>
+    internal bool IsDiskFull => _round.IsDiskFull;
 
     /// <inheritdoc cref="DirectoryWatches.ListUnwatched"/>
     internal TreePath[] ListUnwatched(UnwatchedCause cause) => _tracker.ListUnwatched(cause);
@@ -114,7 +117,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
                 _tracker.Databases.Identify(path);
             }
         }
-        else if (hint is FileHint.Linked or FileHint.RemovingHidden)
+        else if (hint == FileHint.Linked)
         {
             _tracker.AddHint(hint, process, default);
         }
@@ -122,9 +125,6 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 
     /// <inheritdoc/>
     public void AddSynced(ulong inode) => _tracker.AddSynced(inode);
-
-    /// <inheritdoc/>
-    public bool IsScanPending() => _tracker.IsScanPending();
 
     /// <summary>Records the files of the tree's databases. Call this after they have been rebuilt.</summary>
     internal void IdentifyDatabases()
@@ -183,21 +183,11 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     }
 
     /// <summary>Empties the event queue, and returns whether <see cref="WorkAsync"/> is needed. Thread-safe.</summary>
-    /// <exception cref="IOException">The run must end.</exception>
     internal bool Poll()
     {
         if (CheckRoots() is not null)
         {
             return false;
-        }
-
-        // Dropping a hint instead could let a restoration bring back what the application has deleted.
-        if (_tracker.Removals.CallCount > _context.HintsMax)
-        {
-            throw new IOException(
-                $"More than {_context.HintsMax} deletions and renames are waiting for replication. "
-                    + (_problem ?? "Check the cluster with graft doctor.")
-            );
         }
 
         bool isDue = _tracker.Poll() || IsPostponed;
@@ -209,7 +199,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             || _round.Scanner.IsSweeping
             || _round.Scanner.Closed.IsDue
             || IsSweepDue()
-            || Trash.IsExpiryDue;
+            || _trash.IsExpiryDue;
     }
 
     /// <summary>Runs a round if one is due, and then a bounded amount of background work.</summary>
@@ -226,10 +216,12 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             Sweep();
         }
 
-        // IsWiped processes the queued events, which can postpone the purge.
-        await (Trash.IsExpiryDue && !IsWiped() && Trash.IsExpiryDue ? Trash.ExpireAsync() : default);
+        await (_trash.IsExpiryDue ? _trash.ExpireAsync() : default);
         await StageSliceAsync(cancellation);
     }
+
+    /// <summary>Expires the trash if the disk is nearly full. May overlap a round, which can stage a lot.</summary>
+    internal ValueTask KeepHeadroomAsync() => _trash.KeepHeadroomAsync();
 
     /// <summary>Sends all changes. The application must not be running.</summary>
     /// <returns>Null on success, or the reason for the failure.</returns>
@@ -244,11 +236,12 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 
     /// <summary>Watches and scans the roots, before the application starts. No mirror may be running.</summary>
     /// <returns>Null on success, or the reason for the failure.</returns>
-    internal Task<string?> BeginAsync(CancellationToken cancellation)
+    internal async Task<string?> BeginAsync(CancellationToken cancellation)
     {
         _context.Manifest.BeginRun(_context.NowNs);
-        _round.Trash = Trash;
-        return FlushAsync(cancellation);
+        _round.KeepsDeleted = true;
+        await _trash.ExpireAsync();
+        return await FlushAsync(cancellation);
     }
 
     /// <summary>Ends the run, after all of its processes have exited.</summary>
@@ -261,19 +254,15 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     {
         try
         {
-            _tracker.Refresh();
-            bool isFinal = !Trash.IsUndecided;
+            mayFlush &= !IsWiped();
             string? failure = mayFlush ? await FlushAsync(cancellation) : null;
-            if (mayFlush && failure is null && isFinal && !IsWiped())
-            {
-                await Trash.PurgeAsync();
-            }
-
             _isComplete = mayFlush && failure is null;
             return failure;
         }
         finally
         {
+            // Even a canceled flush may have published the beginning of a wipe.
+            await (IsWiped() ? _trash.HoldAfterWipeAsync() : default);
             Dispose();
             _context.Manifest.EndRun(_context.NowNs, _isComplete);
         }
@@ -287,14 +276,6 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             || _tracker.Databases.HasDeleted
             || _tracker.Databases.FindReplaced() is not null;
     }
-
-    /// <summary>Returns whether outside deletions may still turn out to be a wipe. Thread-safe.</summary>
-    internal bool MayBecomeWiped() =>
-        CheckRoots() is null && !IsWiped() && (Trash.IsUndecided || _tracker.Removals.HasRecentHidden);
-
-    /// <summary>Returns whether a wipe has affected more than a database, whose rebuild has its own report.</summary>
-    internal bool HasLostFiles() =>
-        IsWiped() && (Trash.IsUndecided || Trash.HasOutside || _context.Roots.Any(_context.Local.IsReplaced));
 
     /// <summary>Estimates the size of the changes that the tree doesn't have yet. Thread-safe.</summary>
     internal long CountPendingBytes() =>

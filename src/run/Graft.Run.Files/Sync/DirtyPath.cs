@@ -5,16 +5,14 @@ namespace Graft.Run.Files;
 /// <param name="ClosedAt">The last close by a writer.</param>
 /// <param name="ReplacedAt">When the path received a file whose history is unknown.</param>
 /// <param name="ScanAt">When events for this directory and everything inside it may last have been missed.</param>
-/// <param name="NamedAt">When a file was last created, renamed or deleted at this path.</param>
-internal readonly record struct DirtyPath(long WrittenAt, long ClosedAt, long ReplacedAt, long ScanAt, long NamedAt)
+internal readonly record struct DirtyPath(long WrittenAt, long ClosedAt, long ReplacedAt, long ScanAt)
 {
     internal DirtyPath Merge(in DirtyPath other) =>
         new(
             Math.Max(WrittenAt, other.WrittenAt),
             Math.Max(ClosedAt, other.ClosedAt),
             Math.Max(ReplacedAt, other.ReplacedAt),
-            Math.Max(ScanAt, other.ScanAt),
-            Math.Max(NamedAt, other.NamedAt)
+            Math.Max(ScanAt, other.ScanAt)
         );
 }
 

@@ -189,7 +189,6 @@ internal sealed class DraftReader
         else if (status.Kind == LocalKind.Link)
         {
             byte[]? target = _context.Local.ReadLink(path);
-            Origins.RecordDisplaced(Draft, parent.InheritedPathOf(path), path, status);
             Replace(parent, path, target is null ? default : status).Target = target;
         }
         else

@@ -6,7 +6,7 @@ namespace Graft.Run.Files;
 /// <remarks>Inode numbers are reused, so a match alone never proves that the contents are equal.</remarks>
 internal sealed class EntryInodes(ITreeReader tree)
 {
-    private readonly List<(ulong Inode, ulong Version, long ChangedNs)> _byId = [];
+    private readonly List<(ulong Inode, ulong Version, long CreatedNs)> _byId = [];
     private readonly Dictionary<ulong, int> _ids = [];
 
     // The files of which only the reported ranges were compared.
@@ -24,7 +24,7 @@ internal sealed class EntryInodes(ITreeReader tree)
             _ids.Remove(_byId[entry.Id].Inode);
         }
 
-        (_byId[entry.Id], _ids[status.Inode]) = ((status.Inode, entry.Version, status.ChangedNs), entry.Id);
+        (_byId[entry.Id], _ids[status.Inode]) = ((status.Inode, entry.Version, status.CreatedNs), entry.Id);
         _ = isPatched ? _patched.Add(entry.Id) : _patched.Remove(entry.Id);
     }
 
@@ -33,15 +33,9 @@ internal sealed class EntryInodes(ITreeReader tree)
         entry.Id < _byId.Count && (_byId[entry.Id].Inode, _byId[entry.Id].Version) == (inode, entry.Version);
 
     /// <summary>Returns whether an entry was read from this inode, not from an earlier one with its number.</summary>
-    /// <remarks>A later inode is born after the last status change of the earlier one.</remarks>
-    internal bool Matches(in TreeEntry entry, ulong inode, long createdNs) =>
-        Matches(entry, inode) && createdNs <= _byId[entry.Id].ChangedNs;
-
-    /// <summary>Returns the number of the inode from which the entry at a path was read, if that is known.</summary>
-    internal ulong? FindInode(TreePath path) =>
-        tree.TryFind(path, out TreeEntry entry) && entry.Id < _byId.Count && _byId[entry.Id].Version == entry.Version
-            ? _byId[entry.Id].Inode
-            : null;
+    /// <remarks>Always false without birth times.</remarks>
+    internal bool Matches(in TreeEntry entry, in LocalStatus status) =>
+        Matches(entry, status.Inode) && status.CreatedNs != 0 && status.CreatedNs == _byId[entry.Id].CreatedNs;
 
     internal TreePath? Find(ulong inode) => _ids.TryGetValue(inode, out int id) ? PathOf(id) : null;
 

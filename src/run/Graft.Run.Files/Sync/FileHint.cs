@@ -1,13 +1,11 @@
 namespace Graft.Run.Files;
 
 /// <summary>An operation that is about to happen to a file. The values are part of the supervisor's protocol.</summary>
+/// <remarks>The supervisor of release 0.6.0 also sends the values 4 and 9 to 15, which are ignored.</remarks>
 internal enum FileHint : byte
 {
     /// <summary>The process calls <c>fsync</c> or <c>fdatasync</c>.</summary>
     Synced = 3,
-
-    /// <summary>An entry is deleted or renamed. Its inode number is sent as for <see cref="Linked"/>.</summary>
-    Removing = 4,
 
     /// <summary>
     /// The file is a database from now on, so only its transactions replicate it. Only
@@ -23,30 +21,6 @@ internal enum FileHint : byte
     /// of the inode number. The path is empty if it isn't replicated.
     /// </summary>
     Linked = 8,
-
-    /// <summary>The directory of the preceding <see cref="Removing"/> gets this path.</summary>
-    RenamingTo = 9,
-
-    /// <summary>The entries of the two preceding <see cref="Removing"/> hints exchange their paths.</summary>
-    Exchanging = 10,
-
-    /// <summary>Follows the <see cref="Removing"/> of a directory.</summary>
-    RemovingDirectory = 11,
-
-    /// <summary>The last announced rename or exchange from this path has failed.</summary>
-    RenameFailed = 12,
-
-    /// <summary>
-    /// Processes that the supervisor can't inspect are removing unknown names, until the next such hint. The hint has
-    /// no path. Instead of a process ID, it has the <see cref="HiddenCalls"/> that may be running.
-    /// </summary>
-    RemovingHidden = 13,
-
-    /// <summary>The file or link of the preceding <see cref="Removing"/> gets this path.</summary>
-    RenamingFileTo = 14,
-
-    /// <summary>The entry of the preceding <see cref="Removing"/> moves to a path that isn't replicated.</summary>
-    MovingOut = 15,
 
     /// <summary>Like <see cref="Promoted"/>, for an empty file. The supervisor never sends this value.</summary>
     PromotedEmpty = 100,

@@ -11,10 +11,4 @@ internal interface IFileHints
 
     /// <summary>Records a sync of the file with this inode number, under any name. Ordered like a hint.</summary>
     void AddSynced(ulong inode);
-
-    /// <summary>
-    /// Returns whether some directory needs a round before its events can be attributed to hidden calls, because it was
-    /// created or moved, or because events were lost.
-    /// </summary>
-    bool IsScanPending();
 }

@@ -14,9 +14,6 @@ internal interface ILocalTree
 
     LocalStatus Stat(TreePath path);
 
-    /// <summary>Returns an inode's birth time, or null if that is unknown or the path is missing.</summary>
-    long? ReadCreatedNs(TreePath path);
-
     /// <summary>Returns the names in a directory, or null if the path isn't a directory.</summary>
     IReadOnlyList<byte[]>? List(TreePath directory);
 

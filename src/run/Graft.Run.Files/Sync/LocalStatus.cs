@@ -1,6 +1,6 @@
 namespace Graft.Run.Files;
 
-/// <summary>The metadata of a local file, as <c>lstat</c> returns it. The default value means a missing file.</summary>
+/// <summary>The metadata of a local file, as <c>statx</c> returns it. The default value means a missing file.</summary>
 /// <param name="Kind">The file type.</param>
 /// <param name="Inode">The inode number.</param>
 /// <param name="Size">The length in bytes.</param>
@@ -14,7 +14,11 @@ internal readonly record struct LocalStatus(
     EntryAttributes Attributes,
     long ChangedNs,
     ulong Links
-);
+)
+{
+    /// <summary>The inode's birth time, or 0 if the file system doesn't record it.</summary>
+    internal long CreatedNs { get; init; }
+}
 
 internal enum LocalKind : byte
 {

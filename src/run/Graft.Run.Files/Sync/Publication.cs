@@ -9,19 +9,20 @@ internal sealed class Publication
 {
     private readonly SyncContext _context;
     private readonly TreeDraft _draft;
-    private readonly TrashPlan? _trash;
     private readonly List<PlannedOperation> _removals = [];
     private readonly List<PlannedOperation> _placements = [];
     private readonly HashSet<DraftNode> _aboveMoves = [];
     private readonly List<RemovedEntry> _removed = [];
     private readonly List<TreePath> _added = [];
     private int _parked;
-    private int _touchedDirectories;
 
-    /// <exception cref="BatchRefusedException">The tree would exceed a limit.</exception>
-    internal Publication(SyncContext context, TreeDraft draft, TrashPlan? trash = null)
+    /// <param name="context">The directories.</param>
+    /// <param name="draft">The next state of the roots.</param>
+    /// <param name="trash">Receives the vanished entries. Without it, they are deleted.</param>
+    /// <exception cref="BatchRefusedException">A file exceeds the size limit.</exception>
+    internal Publication(SyncContext context, TreeDraft draft, Trash? trash = null)
     {
-        (_context, _draft, _trash) = (context, draft, trash);
+        (_context, _draft) = (context, draft);
         Nodes = [.. draft.Top.Walk().Skip(1)];
         DraftNode[] moves = [.. Nodes.Where(static node => node.IsMoved)];
         foreach (DraftNode moved in moves)
@@ -33,41 +34,34 @@ internal sealed class Publication
         }
 
         Array.ForEach(Nodes, Plan);
-        trash?.Plan(_removed, moves);
-        List<PlannedOperation> deletions = trash?.Deletions
-            ??
-            [
-                .. from each in _removed
-                where !each.IsOverwritten
-                select new PlannedOperation(each.Path, batch => batch.TryAddDelete(each.Path)),
-            ];
-        _removals.AddRange([.. trash?.Moves ?? [], .. trash?.Displacements ?? [], .. deletions]);
+        Vanished = [.. _removed.Where(static each => each.IsVanished).Select(static each => each.Path)];
+        Moves = Vanished.Length > 0 ? trash?.PlanMoves(draft, Vanished) : null;
+        List<PlannedOperation> early = [];
+        foreach ((TreePath path, TreeEntry entry, bool isVanished, bool isReplaced) in _removed)
+        {
+            List<PlannedOperation> operations =
+                isVanished && Moves is not null
+                    ? Moves.Plan(path, entry)
+                    : [new(path, batch => batch.TryAddDelete(path))];
+            _removals.AddRange(operations);
+            (isReplaced ? early : LateRemovals).AddRange(operations);
+        }
 
         // An entry must leave a directory before that directory is moved or deleted.
+        List<PlannedOperation> directories = Moves?.Directories ?? [];
         Structure =
         [
-            .. trash?.Layout.Operations ?? [],
+            .. directories,
             .. _removals.OrderByDescending(static each => each.Path.Bytes.Length),
             .. _placements,
         ];
+        EarlyRemovals = early.Count > 0 ? [.. directories, .. early] : [];
+        LateRemovals.InsertRange(0, directories);
 
         // The tree applies a batch up to the first operation that it refuses, so the limit is checked in advance.
-        _added.InsertRange(0, trash?.Layout.Directories ?? []);
-        long excess = context.Tree.EntryCount + (long)_added.Count - context.Limits.EntriesMax;
-        bool overflowsFirst =
-            trash is { Layout.Directories.Count: > 0 and var count }
-            && context.Tree.EntryCount + count > context.Limits.EntriesMax;
-        if (
-            overflowsFirst
-            || (
-                _added.Count > 0
-                && excess > 0
-                && excess > _removed.Sum(each => CountDeleted(each.Path)) - (trash?.KeptEntries ?? 0)
-            )
-        )
-        {
-            throw new BatchRefusedException(_added[^1], context.Limits.DescribeTooMany(_added[^1]));
-        }
+        long added = _added.Count + (Moves?.AddedEntries ?? 0);
+        long excess = added > 0 ? context.Tree.EntryCount + added - context.Limits.EntriesMax : 0;
+        ExcessEntries = excess > 0 && Moves is null ? excess - _removed.Sum(each => CountDeleted(each.Path)) : excess;
     }
 
     /// <summary>The nodes of the draft, parents first.</summary>
@@ -81,9 +75,32 @@ internal sealed class Publication
 
     internal bool IsEmpty => Structure.Count + Contents.Count == 0;
 
-    /// <summary>Whether <see cref="Contents"/> only sets the times of directories, and nothing moves.</summary>
-    internal bool OnlyDeletes =>
-        _parked == 0 && _trash is not { IsEmpty: false } && Contents.Count == _touchedDirectories;
+    /// <summary>The entries that leave the roots without being overwritten, each with its contents.</summary>
+    internal TreePath[] Vanished { get; }
+
+    /// <summary>The plan for <see cref="Vanished"/>, or null if the trash gets nothing.</summary>
+    internal TrashMoves? Moves { get; }
+
+    /// <summary>
+    /// If <see cref="Structure"/> exceeds a log entry: the removals that make way for new entries of another
+    /// kind.
+    /// </summary>
+    internal List<PlannedOperation> EarlyRemovals { get; }
+
+    /// <summary>If <see cref="Structure"/> exceeds a log entry: the removals that can follow the contents.</summary>
+    internal List<PlannedOperation> LateRemovals { get; } = [];
+
+    /// <summary>If positive, the number of entries by which the tree would exceed its limit.</summary>
+    internal long ExcessEntries { get; }
+
+    /// <exception cref="BatchRefusedException">The tree would have too many entries.</exception>
+    internal void ThrowIfTooMany()
+    {
+        if (ExcessEntries > 0)
+        {
+            throw new BatchRefusedException(_added[^1], _context.Limits.DescribeTooMany(_added[^1]));
+        }
+    }
 
     private void Plan(DraftNode node)
     {
@@ -122,8 +139,6 @@ internal sealed class Publication
                 );
                 break;
             case LocalKind.File or LocalKind.Directory when old.Attributes != attributes:
-                bool isTouched = old.Attributes with { ModifiedNs = attributes.ModifiedNs } == attributes;
-                _touchedDirectories += isTouched && old.Kind == TreeEntryKind.Directory ? 1 : 0;
                 Contents.Add(new(path, batch => batch.TryAddAttributes(path, attributes)));
                 break;
         }
@@ -146,12 +161,13 @@ internal sealed class Publication
             entry.Kind == TreeEntryKind.Directory
         );
         bool isNew = node is { Origin: null, Status.Kind: not LocalKind.Missing };
-        if (isNew && !isDirectory && !wasDirectory && _trash?.KeepsRenamed(path) != true)
+        bool isOverwritten = node.Status.Kind != LocalKind.Missing && !isDirectory && !wasDirectory;
+        if (isNew && isOverwritten)
         {
             return path;
         }
 
-        _removed.Add(new RemovedEntry(path, entry, IsOverwritten: isNew && !(isDirectory && wasDirectory)));
+        _removed.Add(new RemovedEntry(path, entry, !isOverwritten, IsReplaced: isNew));
         return null;
     }
 
@@ -180,6 +196,9 @@ internal sealed class Publication
         _draft.FindByOrigin(path) is null
             ? 1 + _context.Tree.List(path).Sum(each => CountDeleted(path.Child(each.Name)))
             : 0;
+
+    // An entry of the tree, whether it belongs in the trash, and whether a new entry takes its place.
+    private readonly record struct RemovedEntry(TreePath Path, TreeEntry Entry, bool IsVanished, bool IsReplaced);
 }
 
 /// <summary>An operation that hasn't been added to a batch yet, and the path to name if it is refused.</summary>

@@ -32,8 +32,8 @@ internal sealed record SyncContext(
     /// </summary>
     internal Action<TreePath>? DeleteFormerDatabase { get; init; }
 
-    /// <summary>The number of unpublished deletions and renames above which the run fails.</summary>
-    internal int HintsMax { get; init; } = 2_000_000;
+    /// <summary>What the trash keeps.</summary>
+    internal TrashPolicy Trash { get; init; } = new();
 
     /// <summary>The databases of the tree that an import replaces with this machine's files.</summary>
     internal IReadOnlyList<TreePath> NewerDatabases { get; init; } = [];

@@ -30,25 +30,16 @@ internal sealed class SyncRound
     private readonly EntryInodes _inodes;
     private readonly FileStager _files;
     private readonly DraftReader _reader;
-
-    // The deletions of the publication in progress, if it changes nothing else.
-    private List<PlannedOperation>? _deletions;
+    private readonly Trash _trash;
 
     // The timestamp of the first round that has yielded since the last publication.
     private long? _yieldedSince;
 
-    // Whether the cluster has refused a batch since the last publication.
-    private bool _wasRefused;
-
-    internal SyncRound(SyncContext context, ChangeTracker tracker, PageRun run)
+    internal SyncRound(SyncContext context, ChangeTracker tracker, PageRun run, Trash trash)
     {
-        (_context, _tracker) = (context, tracker);
+        (_context, _tracker, _trash) = (context, tracker, trash);
         _sender = new BatchSender(run, context.Time);
         _inodes = new EntryInodes(context.Tree);
-        tracker.Removals.NamesPublished = hint =>
-            hint.Inode != 0 && _inodes.FindInode(hint.Path) is { } inode
-                ? LinkedFiles.NumberOf(inode) == hint.Inode
-                : null;
         _files = new FileStager(context, tracker, _inodes, _sender);
         _reader = new DraftReader(context, tracker, _files, _inodes);
         Scanner = new DirectoryScanner(context, tracker, _files, new ClosedFiles(_inodes, context.Time));
@@ -56,8 +47,11 @@ internal sealed class SyncRound
 
     internal DirectoryScanner Scanner { get; }
 
-    /// <summary>Receives what outside processes delete. Null during an import.</summary>
-    internal Trash? Trash { get; set; }
+    /// <summary>Whether vanished entries move to the trash. False during an import.</summary>
+    internal bool KeepsDeleted { get; set; }
+
+    /// <summary>Whether the last round failed for a lack of disk space.</summary>
+    internal bool IsDiskFull { get; private set; }
 
     /// <summary>Whether the cluster accepts no more changes from this run.</summary>
     internal bool IsRunOver { get; private set; }
@@ -104,8 +98,7 @@ internal sealed class SyncRound
         CancellationToken cancellation
     )
     {
-        (_files.Application, _deletions, Awaited, HasYielded) = (application, null, null, false);
-        _reader.Origins.KeepsDisplaced &= !_wasRefused || Trash is { IsUndecided: true };
+        (_files.Application, Awaited, HasYielded) = (application, null, false);
         try
         {
             while (true)
@@ -123,23 +116,24 @@ internal sealed class SyncRound
                 {
                     _tracker.Confirm();
                     _files.Confirm();
-                    (_reader.Origins.AllowsMoves, _reader.Origins.KeepsDisplaced) = (true, true);
-                    (_yieldedSince, _wasRefused) = (null, false);
+                    (_reader.Origins.AllowsMoves, _yieldedSince, IsDiskFull) = (true, null, false);
                     return null;
                 }
             }
         }
         catch (BatchRefusedException refused)
         {
-            _wasRefused = true;
-            Trash?.OnRefused();
+            IsDiskFull = refused.IsDiskFull;
             await AbortAsync(refused);
-            await FreeSpaceAsync();
+
+            // The tree itself refuses an operation only at one of its limits.
+            _ = refused is { IsPartial: true, IsRunOver: false } && await _trash.FreeSpaceAsync();
             TreePath path = refused.Path.IsEmpty ? _context.Roots[0] : refused.Path;
             return IsRunOver
                 ? "The application's files could not be replicated, because this machine is no longer the leader."
                 : $"Could not replicate {_context.Local.Describe(path)}. {refused.Message.TrimEnd('.')}. "
-                    + refused.Remedy;
+                    + "Free disk space on the nodes, delete the file, or skip it with --exclude."
+                    + (IsDiskFull ? " To free space in the cluster, delete other files with graft exec." : "");
         }
     }
 
@@ -275,19 +269,7 @@ internal sealed class SyncRound
     // Returns false if the directories must be captured again.
     private async ValueTask<bool> TryPublishAsync(WaitingCommit? commit)
     {
-        // A wipe may have begun since the draft was read.
-        if (!_reader.Origins.KeepsDisplaced && Trash is { IsUndecided: true })
-        {
-            _reader.Origins.KeepsDisplaced = true;
-            await AbortAsync(null);
-            return false;
-        }
-
-        TrashPlan? trash = Trash is null
-            ? null
-            : new TrashPlan(_context, _reader.Draft, _tracker, _inodes, Trash, _wasRefused);
-        var publication = new Publication(_context, _reader.Draft, trash);
-        _deletions = publication.OnlyDeletes ? publication.Structure : null;
+        Publication publication = await PlanAsync();
 
         // Moves and deletions can't be deferred. If they exceed a log entry, the moved files are sent again, and the
         // deletions follow the publication, so that the tree briefly has too many files instead of too few.
@@ -299,37 +281,52 @@ internal sealed class SyncRound
             return false;
         }
 
-        (List<PlannedOperation> first, List<PlannedOperation> remaining) = (
-            fits ? publication.Structure : [],
-            publication.Structure
-        );
-        var duplicates = new EntryDuplicates(_context.Tree, _sender);
-        if (!fits && trash is { MustMoveFirst: true })
+        TreeSize before = _context.Tree.TrashSize;
+        List<PlannedOperation> first = fits ? publication.Structure : publication.EarlyRemovals;
+        if (!fits && !_sender.CanPublish(first))
         {
-            // An outside process has deleted these entries, and a failover restores them. Displacements can't move this
-            // early: if the publication were refused, the trash would expire, and leave neither version of a live file.
             await _sender.FlushAsync();
-            await _sender.ApplyAsync([.. trash.Layout.Operations, .. trash.Moves]);
-            (first, remaining) = (_sender.CanPublish(trash.Displacements) ? trash.Displacements : [], trash.Deletions);
-            foreach ((TreePath path, _) in trash.Displacements.Skip(first.Count))
-            {
-                await duplicates.AddAsync(path, trash.AmbiguousTargets[path]);
-            }
+            await _sender.ApplyAsync(first);
+            first = [];
         }
 
         await _sender.PublishAsync(
             first,
-            [.. duplicates.Operations, .. publication.Contents],
-            publication.Nodes.Select(static node => node.File?.Upload ?? 0).Concat(duplicates.Uploads),
+            publication.Contents,
+            publication.Nodes.Select(static node => node.File?.Upload ?? 0),
             _files.EndDraft(),
             fits ? commit : null
         );
-        duplicates.Entries.ForEach(each => Trash!.Renamed.OnDuplicated(each.Original, each.Path));
-        await (fits ? default : _sender.ApplyAsync(remaining));
-        Trash?.OnPublished(trash!);
+        await (fits ? default : _sender.ApplyAsync(publication.LateRemovals));
+        if (publication.Moves is { } moves)
+        {
+            _trash.OnPublished(moves, _context.Tree.TrashSize - before);
+        }
+
         Array.ForEach(publication.Nodes, Record);
-        (_reader.Draft, _deletions) = (new TreeDraft(), null);
+        _reader.Draft = new TreeDraft();
         return true;
+    }
+
+    // The trash gives way at the limits of the tree: first its oldest folders, and then the new deletions.
+    private async ValueTask<Publication> PlanAsync()
+    {
+        await _trash.FreeDatabasesAsync(_tracker.Databases.Paths, _context.Limits.DatabasesMax);
+        var publication = new Publication(_context, _reader.Draft, KeepsDeleted ? _trash : null);
+        while (publication.ExcessEntries > 0 && await _trash.FreeEntriesAsync(publication.ExcessEntries))
+        {
+            publication = new Publication(_context, _reader.Draft, KeepsDeleted ? _trash : null);
+        }
+
+        if (publication is { ExcessEntries: > 0, Moves: not null })
+        {
+            publication = new Publication(_context, _reader.Draft);
+            publication.ThrowIfTooMany();
+            _trash.OnLost(publication.Vanished, Trash.EntryLimitReason);
+        }
+
+        publication.ThrowIfTooMany();
+        return publication;
     }
 
     private void Record(DraftNode node)
@@ -365,22 +362,5 @@ internal sealed class SyncRound
         _files.Abort();
         _tracker.Rewind(scansAll: refused is { IsPartial: true });
         await _sender.AbortAsync();
-    }
-
-    // A full disk accepts only deletions. The application's deletions may depend on its other changes.
-    private async ValueTask FreeSpaceAsync()
-    {
-        IEnumerable<PlannedOperation> outside = _tracker
-            .Removals.ListIndependent()
-            .Where(path => _context.Tree.TryFind(path, out _) && !_tracker.IsIgnored(path, isDirectory: false))
-            .Select(static path => new PlannedOperation(path, batch => batch.TryAddDelete(path)));
-        try
-        {
-            await (IsRunOver ? default : _sender.ApplyAsync(_deletions ?? outside));
-        }
-        catch (BatchRefusedException refused)
-        {
-            await AbortAsync(refused);
-        }
     }
 }

@@ -1,194 +1,338 @@
 namespace Graft.Run.Files;
 
 /// <summary>
-/// Keeps what outside processes delete in a hidden root of the tree, until it is clear that the deletions aren't a
-/// <i>wipe</i>, such as an <c>rm -rf</c> of a root (docs/internals/directories.md).
+/// Keeps deleted entries in a hidden root of the tree until they expire (docs/internals/directories.md).
 /// </summary>
 /// <remarks>
-/// Entries have their former paths below that root. Only the run that added them can rule out a wipe, so the next
-/// run restores any that remain. Only the properties are thread-safe.
+/// Everything that the next leader needs is in the tree. Only <see cref="IsExpiryDue"/>,
+/// <see cref="KeepHeadroomAsync"/> and <see cref="FreeSpaceAsync"/> are thread-safe.
 /// </remarks>
-internal sealed class Trash(SyncContext context, ChangeTracker tracker, PageRun run)
+/// <param name="tree">This node's replica.</param>
+/// <param name="run">The run that changes the trash.</param>
+/// <param name="policy">The retention period and the bounds.</param>
+/// <param name="time">The clock.</param>
+internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, TimeProvider time)
 {
-    /// <summary>Deletions become final after this time without another one.</summary>
-    internal static readonly TimeSpan QuietPeriod = TimeSpan.FromSeconds(10);
+    /// <summary>A wipe may have caused the deletions of this period before Graft noticed it.</summary>
+    private static readonly TimeSpan WipePeriod = TimeSpan.FromMinutes(1);
 
-    /// <summary>Deletions become final this long after the first one, even if they continue.</summary>
-    internal static readonly TimeSpan RetentionMax = TimeSpan.FromMinutes(1);
+    internal const string EntryLimitReason = "the limit on replicated files and directories is reached";
 
-    private static readonly PlannedOperation Purge = new(default, static batch => batch.TryAddDelete(TreePath.Trash));
+    private const string SpaceReason = "the cluster needs the space";
 
-    private volatile Period? _period;
+    // Databases that are named with --database can be created without a round.
+    private const int SpareDatabases = 16;
 
-    internal AmbiguousDeletions Ambiguous { get; } = new(context.Tree, context.Time);
+    // A folder expires as a whole, so it gets no more entries once it has this share of the extra size. An expiry
+    // frees the same share beyond the excess, so that it needn't list the folders after every deletion.
+    private const int Parts = 10;
 
-    internal RenamedCopies Renamed { get; } = new(context.Tree);
+    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ExpiryDelayMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WarningPause = TimeSpan.FromHours(1);
 
-    internal bool Exists => context.Tree.TryFind(TreePath.Trash, out _);
+    private readonly TrashPeaks _peaks = new(tree, time, policy.Retention);
 
-    /// <summary>Whether the trash has outside deletions. Ambiguous deletions alone don't indicate a wipe.</summary>
-    internal bool HasOutside => Exists && (Ambiguous.IsEmpty || _period is not null);
-
-    /// <summary>Whether some outside deletions aren't final yet.</summary>
-    internal bool IsUndecided => tracker.Removals.HasRecent || (_period is not null && !IsPurgeDue);
-
-    internal bool IsPurgeDue =>
-        _period is { } period
-        && (
-            context.Time.GetElapsedTime(period.First) >= RetentionMax
-            || (context.Time.GetElapsedTime(period.Last) >= QuietPeriod && !tracker.Removals.HasRecent)
-        );
+    // The newest folder of this run, and the amount that the run has added to it.
+    private (TrashFolder Folder, TreeSize Size)? _newest;
+    private ulong _index = run.Number;
+    private long _retryAt = long.MinValue;
+    private long _warnAt = long.MinValue;
 
     /// <summary>Whether <see cref="ExpireAsync"/> is needed.</summary>
-    internal bool IsExpiryDue => IsPurgeDue || (Ambiguous.HasExpired && !IsUndecided);
+    internal bool IsExpiryDue =>
+        tree.OldestDeletion is { } oldest
+        && time.GetTimestamp() >= Volatile.Read(ref _retryAt)
+        && (time.GetUtcNow() - oldest - policy.Retention >= ExpiryDelay || FindExcess() is not (<= 0, <= 0));
 
-    /// <summary>Returns where the trash keeps the entry that had a path.</summary>
-    internal static TreePath PathOf(TreePath path) =>
-        path.IsEmpty ? TreePath.Trash : TreePath.Trash.Child(path.Bytes.Span);
+    private TimeSpan ExpiryDelay =>
+        TimeSpan.FromSeconds(1) + TimeSpan.FromTicks(Math.Min(policy.Retention.Ticks / Parts, ExpiryDelayMax.Ticks));
 
-    /// <summary>Returns a path for an entry whose own is taken.</summary>
-    /// <remarks>The suffix is shorter than the trash's prefix, so a restored path stays within the limit.</remarks>
-    internal static TreePath FindSpare(TreePath path, Func<TreePath, bool> isFree) =>
-        Enumerable
-            .Range(1, int.MaxValue)
-            .Select(static number => TreePath.Of(number == 1 ? ".restored" : $".restored{number:x}").Bytes)
-            .Select(suffix =>
-                path.Parent.Child([
-                    .. path.Name.Span[..Math.Min(path.Name.Length, TreePath.NameBytesMax - suffix.Length)],
-                    .. suffix.Span,
-                ])
-            )
-            .First(isFree);
+    /// <summary>Returns whether the application waits for the operator's decision about a wipe.</summary>
+    /// <remarks>An interrupted restore of a backup sets the same flag, but marks the roots instead.</remarks>
+    internal static bool AwaitsRestore(ITreeReader tree) =>
+        tree.IsRestoring
+        && tree.TryFind(TrashFolder.Parent, out TreeEntry folders)
+        && folders.IsIncomplete
+        && !tree.List(default).Any(static root => root.Entry.IsIncomplete);
 
-    /// <summary>Lists the moves that restore the trash, without the contents of the listed directories.</summary>
-    internal static (TreePath Path, TreePath Stored)[] ListRestorable(ITreeReader tree)
+    /// <summary>Returns the age of the oldest deletion in the trash, or null if there is none.</summary>
+    internal static long? FindReachSeconds(ITreeReader tree, TimeProvider time) =>
+        tree.OldestDeletion is { } oldest ? Math.Max(0, (long)(time.GetUtcNow() - oldest).TotalSeconds) : null;
+
+    /// <summary>Plans the operations that set or clear <see cref="AwaitsRestore"/>.</summary>
+    internal static PlannedOperation[] PlanAwaiting(bool awaits) =>
+        [
+            new(default, batch => batch.TryAddIncomplete(TrashFolder.Parent, awaits)),
+            new(default, batch => batch.TryAddRestoring(awaits)),
+        ];
+
+    /// <summary>Prepares the moves of a publication, or returns null if the trash is off.</summary>
+    internal TrashMoves? PlanMoves(TreeDraft draft, TreePath[] vanished)
     {
-        HashSet<TreePath> databases = [.. tree.ListDatabases()];
-        HashSet<TreePath> spares = [];
-        List<(TreePath, TreePath)> moves = [];
-        Visit(default);
-        return [.. moves];
-
-        void Visit(TreePath directory)
+        if (policy.Retention <= TimeSpan.Zero)
         {
-            foreach ((byte[] name, TreeEntry entry) in tree.List(PathOf(directory)))
-            {
-                TreePath path = directory.Child(name);
-                bool isTaken = tree.TryFind(path, out TreeEntry present);
-                if (present.Kind == TreeEntryKind.Directory && entry.Kind == TreeEntryKind.Directory)
-                {
-                    Visit(path);
-                }
-                else if (
-                    !path.IsRoot
-                    && (!isTaken || present.Kind == TreeEntryKind.Directory || entry.Kind == TreeEntryKind.Directory)
-                    // An old WAL would corrupt a database that has been written since.
-                    && !DatabaseCompanions.IsCompanion(path, databases.Contains)
-                )
-                {
-                    moves.Add((isTaken ? FindSpare(path, TryTake) : path, PathOf(path)));
-                }
-            }
+            return null;
         }
 
-        bool TryTake(TreePath path) =>
-            !tree.TryFind(path, out _) && !tree.TryFind(PathOf(path), out _) && spares.Add(path);
+        // Deletions of the same second share a folder, because each folder needs its own parent directories.
+        DateTimeOffset now = time.GetUtcNow();
+        TrashFolder folder =
+            _newest is var (newest, size)
+            && now >= newest.Time
+            && now < newest.End
+            && size.Entries < policy.ExtraEntries / Parts
+            && size.Bytes < policy.ExtraBytes / Parts
+            && Array.TrueForAll(vanished, path => TrashMoves.IsFree(tree, newest, path))
+                ? newest
+                : CreateFolder(now);
+        return new TrashMoves(tree, draft, folder, _peaks.Record(), vanished);
     }
 
-    /// <summary>Moves the restorable entries back, and deletes the trash.</summary>
-    /// <exception cref="BatchRefusedException">Some entries may remain, which another call restores.</exception>
-    internal static async Task RestoreAsync(ITreeReader tree, PageRun run, TimeProvider time)
+    /// <summary>Records a publication, which has added the given amount to the trash.</summary>
+    internal void OnPublished(TrashMoves moves, TreeSize added)
     {
-        if (tree.TryFind(TreePath.Trash, out _))
+        _newest = (moves.Folder, _newest is var (folder, size) && folder == moves.Folder ? size + added : added);
+        OnLost(moves.Lost, "the path would be too long for the trash");
+    }
+
+    /// <summary>Logs the deletions that bypass the trash, if there are any.</summary>
+    internal void OnLost(IReadOnlyList<TreePath> paths, string reason)
+    {
+        if (paths.Count > 0)
         {
-            await new BatchSender(run, time).ApplyAsync(
-                ListRestorable(tree)
-                    .Select(static each => new PlannedOperation(each.Path, batch =>
-                        batch.TryAddMove(each.Stored, each.Path)
-                    ))
-                    .Append(Purge)
+            string others = paths.Count > 1 ? $" and {paths.Count - 1} more" : "";
+            policy.Warn($"The deletion of {paths[0]}{others} can't be undone, because {reason}.");
+        }
+    }
+
+    /// <summary>Deletes the folders that are too old, and the oldest ones while the trash is too large.</summary>
+    /// <remarks>A failure isn't reported, because a later call tries again.</remarks>
+    internal async ValueTask ExpireAsync()
+    {
+        DateTimeOffset now = time.GetUtcNow();
+        ILookup<bool, TrashFolder> isOld = TrashFolder
+            .List(tree)
+            .ToLookup(folder => policy.Retention <= TimeSpan.Zero || now - folder.End >= policy.Retention);
+        bool isDone = await TryDeleteAsync([.. isOld[true].Select(static old => old.Path), .. _peaks.ListExpired()]);
+        if (isDone && FindExcess() is var (entries, bytes) && (entries > 0 || bytes > 0))
+        {
+            // The margin must not cost a large folder, which may be the one that the operator needs.
+            TreePath[] oldest = SelectOldest(
+                (freed, next) =>
+                    freed.Entries < entries
+                    || freed.Bytes < bytes
+                    || (
+                        (freed + next).Entries <= Math.Max(0, entries) + (policy.ExtraEntries / Parts)
+                        && (freed + next).Bytes <= Math.Max(0, bytes) + (policy.ExtraBytes / Parts)
+                    )
+            );
+            isDone = await TryExpireEarlyAsync(oldest, "the trash has reached its size limit");
+        }
+
+        if (
+            isDone
+            && tree.OldestDeletion is null
+            && tree.List(TreePath.Trash) is [var only]
+            && only.Name is [(byte)'=']
+        )
+        {
+            isDone = await TryDeleteAsync([TreePath.Trash]);
+        }
+
+        Volatile.Write(ref _retryAt, isDone ? long.MinValue : After(RetryPause));
+    }
+
+    /// <summary>Deletes the oldest folders, so that the trash doesn't fill this node's disk.</summary>
+    /// <remarks>
+    /// A node that is short of space delays writes for snapshots, and gives up leadership. The trash therefore gets
+    /// only half of the capacity that the roots left at their largest, and never the last tenth.
+    /// </remarks>
+    internal async ValueTask KeepHeadroomAsync()
+    {
+        if (
+            tree.TrashSize.Bytes > 0
+            && policy.FindCapacity() is > 0 and long capacity
+            && tree.TotalBytes > capacity / 2
+        )
+        {
+            long excess =
+                tree.TotalBytes - Math.Min((_peaks.Read().Bytes + capacity) / 2, capacity - (capacity / Parts));
+            await TryExpireEarlyAsync(excess > 0 ? SelectOldest((freed, _) => freed.Bytes < excess) : [], SpaceReason);
+        }
+    }
+
+    /// <summary>Deletes the oldest quarter of the trash, because the cluster lacks space.</summary>
+    /// <returns>False if nothing was deleted.</returns>
+    internal ValueTask<bool> FreeSpaceAsync()
+    {
+        // Without the minimum, a disk that something else has filled would take many steps to empty a small trash.
+        long bytes = Math.Max(tree.TrashSize.Bytes / 4, policy.ExtraBytes / 64);
+        return TryExpireEarlyAsync(SelectOldest((freed, _) => freed.Bytes < bytes), SpaceReason);
+    }
+
+    /// <summary>Deletes the oldest folders, until a number of entries is freed.</summary>
+    /// <returns>False if nothing was deleted.</returns>
+    internal ValueTask<bool> FreeEntriesAsync(long entries) =>
+        TryExpireEarlyAsync(SelectOldest((freed, _) => freed.Entries < entries), EntryLimitReason);
+
+    /// <summary>Expires the oldest deleted databases, so that the application can still create databases.</summary>
+    /// <param name="tracked">The application's databases, including those that the tree is about to get.</param>
+    /// <param name="limit">The value of <see cref="TreeLimits.DatabasesMax"/>.</param>
+    internal async ValueTask FreeDatabasesAsync(IEnumerable<TreePath> tracked, int limit)
+    {
+        // Every publication calls this, so the first check is cheap, and counts most databases twice.
+        if (tree.TrashSize.Databases > 0 && tree.DatabaseCount + tracked.Count() + SpareDatabases > limit)
+        {
+            int allowed = limit - SpareDatabases - tree.ListDatabases().Union(tracked).Count();
+            await TryExpireEarlyAsync(
+                tree.TrashSize.Databases > allowed ? [.. tree.ListDatabases(inTrash: true).SkipLast(allowed)] : [],
+                "the limit on databases is nearly reached"
             );
         }
     }
 
-    internal void OnPublished(TrashPlan plan)
+    /// <summary>Keeps the application from starting if a wipe may have caused the latest deletions.</summary>
+    internal async ValueTask HoldAfterWipeAsync()
     {
-        if (plan.KeepsOutside)
-        {
-            OnAdded();
-        }
-    }
-
-    /// <summary>Records that a publication was refused, possibly after it had added entries.</summary>
-    internal void OnRefused()
-    {
-        if (_period is null && Exists)
-        {
-            OnAdded();
-        }
-    }
-
-    /// <summary>Makes the ambiguous deletions restorable, because the run has seen a wipe.</summary>
-    /// <exception cref="BatchRefusedException">Some of them may stay deleted.</exception>
-    internal async Task IncludeAmbiguousAsync()
-    {
-        if (Ambiguous.IsEmpty)
+        if (!Array.Exists(TrashFolder.List(tree), folder => time.GetUtcNow() - folder.End < WipePeriod))
         {
             return;
         }
 
-        var sender = new BatchSender(run, context.Time);
-        await sender.ApplyAsync(Ambiguous.TakeAll(Renamed));
-        var layout = new TrashLayout(context.Tree, isUndecided: false);
-        foreach (TreePath path in Renamed.List().Where(path => context.Tree.TryFind(path, out _)))
-        {
-            layout.MoveAside(path, path);
-        }
-
-        await sender.ApplyAsync(layout.Operations);
-    }
-
-    /// <summary>Makes the deletions final, except for the recent ambiguous ones.</summary>
-    internal async ValueTask ExpireAsync()
-    {
-        List<PlannedOperation> operations =
-        [
-            .. Ambiguous.TakeExpired(),
-            .. from root in context.Roots
-            where context.Tree.TryFind(PathOf(root), out _)
-            select new PlannedOperation(root, batch => batch.TryAddDelete(PathOf(root))),
-        ];
-        await (Ambiguous.IsEmpty ? PurgeAsync() : DeleteAsync(operations));
-    }
-
-    /// <summary>Makes all deletions final.</summary>
-    internal ValueTask PurgeAsync()
-    {
-        Ambiguous.Clear();
-        return DeleteAsync(Exists ? [Purge] : []);
-    }
-
-    private async ValueTask DeleteAsync(List<PlannedOperation> operations)
-    {
         try
         {
-            await (operations.Count > 0 ? new BatchSender(run, context.Time).ApplyAsync(operations) : default);
-            _period = null;
+            await new BatchSender(run, time).ApplyAsync(PlanAwaiting(true));
         }
-        catch (BatchRefusedException)
+        catch (BatchRefusedException refused)
         {
-            // A later purge tries again, or the next run restores the entries.
-            _period = null;
-            OnAdded();
+            policy.Warn(
+                "A replicated directory or database was deleted from outside, and the application may restart with "
+                    + $"files missing. {refused.Message.TrimEnd('.')}. To get them back, run graft restore --deleted "
+                    + "with the time since the deletion."
+            );
         }
     }
 
-    private void OnAdded()
+    /// <summary>Restores and deletes the trash of release 0.6.0, as that release does before each run.</summary>
+    /// <exception cref="IOException">Some entries may remain, which another call restores.</exception>
+    internal async Task RestoreLegacyAsync()
     {
-        long now = context.Time.GetTimestamp();
-        _period = new Period(_period?.First ?? now, now);
+        var restoration = TrashRestoration.OfLegacy(tree);
+        TreePath[] obsolete =
+        [
+            .. ListChildren(TreePath.Trash).Where(static path => path != TrashFolder.Parent),
+            .. ListChildren(TrashFolder.Parent)
+                .Where(static path => path != TrashPeaks.Directory && TrashFolder.Parse(path.Name.Span) is null),
+        ];
+        try
+        {
+            await new BatchSender(run, time).ApplyAsync([
+                .. restoration.Operations,
+                .. (obsolete.Length > 0 && tree.OldestDeletion is null ? [TreePath.Trash] : obsolete).Select(
+                    PlanDeletion
+                ),
+            ]);
+        }
+        catch (BatchRefusedException refused)
+        {
+            throw new IOException(
+                $"Could not restore the files that were deleted from outside. {refused.Message.TrimEnd('.')}. The "
+                    + "cluster keeps them, and Graft tries again before it starts the application.",
+                refused
+            );
+        }
+
+        if (restoration.Entries is [var first, ..])
+        {
+            policy.Warn(
+                $"Graft restored {restoration.Entries.Count} files and directories, such as {first.Path}, "
+                    + "that an outside process deleted just before the application stopped under release 0.6.0. "
+                    + "Delete them again if that was intended."
+            );
+        }
+
+        IEnumerable<TreePath> ListChildren(TreePath directory) =>
+            tree.List(directory).Select(child => directory.Child(child.Name));
     }
 
-    // The timestamps of the first and the last publication that added entries.
-    private sealed record Period(long First, long Last);
+    private static PlannedOperation PlanDeletion(TreePath path) => new(default, batch => batch.TryAddDelete(path));
+
+    // The index only distinguishes the folders of one second.
+    private TrashFolder CreateFolder(DateTimeOffset now)
+    {
+        while (tree.TryFind(TrashFolder.Create(now, _index).Path, out _))
+        {
+            _index++;
+        }
+
+        return TrashFolder.Create(now, _index);
+    }
+
+    private (long Entries, long Bytes) FindExcess()
+    {
+        (long entries, long bytes) = (
+            tree.TrashSize.Entries - policy.ExtraEntries,
+            tree.TrashSize.Bytes - policy.ExtraBytes
+        );
+        (long Entries, long Bytes) peak = entries > 0 || bytes > 0 ? _peaks.Read() : default;
+        return (entries - peak.Entries, bytes - peak.Bytes);
+    }
+
+    // The condition gets the size of the folders that are selected, and that of the next one.
+    private TreePath[] SelectOldest(Func<TreeSize, TreeSize, bool> continues)
+    {
+        List<TreePath> selected = [];
+        TreeSize freed = default;
+        foreach (TrashFolder folder in TrashFolder.List(tree))
+        {
+            TreeSize next = tree.Measure(folder.Path);
+            if (!continues(freed, next))
+            {
+                break;
+            }
+
+            selected.Add(folder.Path);
+            freed += next;
+        }
+
+        return [.. selected];
+    }
+
+    private async ValueTask<bool> TryExpireEarlyAsync(TreePath[] paths, string reason)
+    {
+        if (paths.Length == 0 || !await TryDeleteAsync(paths))
+        {
+            return false;
+        }
+
+        if (time.GetTimestamp() >= Volatile.Read(ref _warnAt))
+        {
+            Volatile.Write(ref _warnAt, After(WarningPause));
+            policy.Warn(
+                $"Some deleted files are expiring before the end of --keep-deleted, because {reason}. graft status "
+                    + "shows how far back the trash reaches."
+            );
+        }
+
+        return true;
+    }
+
+    // These batches must not queue behind the run's others, one of which may be waiting for the space.
+    private async ValueTask<bool> TryDeleteAsync(TreePath[] paths)
+    {
+        for (int done = 0; done < paths.Length; )
+        {
+            TreeBatch batch = run.NewBatch();
+            done += paths.Skip(done).TakeWhile(batch.TryAddDelete).Count();
+            if (batch.Count == 0 || !await run.TrySendUnorderedAsync(batch))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private long After(TimeSpan pause) => time.GetTimestamp() + (long)(pause.TotalSeconds * time.TimestampFrequency);
 }

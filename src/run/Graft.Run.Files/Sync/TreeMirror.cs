@@ -434,6 +434,11 @@ internal sealed class TreeMirror(SyncContext context)
             ? wal
             : (TreePath?)null;
 
+    // An interrupted run may have moved a directory between roots, which doesn't change the ctime of its files.
+    private bool HasLeftOtherRoot(TreePath path, LocalStatus status) =>
+        context.Manifest.NeedsVerification
+        && context.Roots.Any(root => root != path.Root && context.Manifest.IsReplicated(root, status));
+
     private void SetAside(TreePath path, in LocalStatus status)
     {
         TreePath database = DatabaseCompanions.DatabaseOf(path);
@@ -454,7 +459,7 @@ internal sealed class TreeMirror(SyncContext context)
         }
         else if (Local.Stat(path).Kind != LocalKind.Missing)
         {
-            Local.SetAside(path, context.Manifest.IsInterrupted(status));
+            Local.SetAside(path, context.Manifest.IsInterrupted(status) || HasLeftOtherRoot(path, status));
             return;
         }
 

@@ -181,6 +181,11 @@ internal sealed class TreeState
         Delete(View.Find(path));
         node = node with { Parent = View.Find(path.Parent)!.Id, Name = path.Name.ToArray() };
         View = View.Attach(node, Index);
+        if (path.Root == TreePath.Trash)
+        {
+            View = View with { TrashSize = View.TrashSize + View.Measure(node) };
+        }
+
         _slots.Write(node);
         return node;
     }
@@ -188,7 +193,7 @@ internal sealed class TreeState
     internal void Move(TreeNode node, TreePath to)
     {
         // Detach first, because the entry may be inside the directory that it replaces.
-        View = View.Detach(node, Index);
+        Detach(node);
         Put(to, node with { MovedAt = Index });
     }
 
@@ -201,7 +206,7 @@ internal sealed class TreeState
         }
 
         TreeView before = View;
-        View = View.Detach(top, Index);
+        Detach(top);
         foreach ((TreeNode node, _) in before.Walk(top))
         {
             if (node.Kind == TreeEntryKind.Database)
@@ -259,6 +264,12 @@ internal sealed class TreeState
         View = View.WithFile(database.StoreFile, new DatabaseFile(database.Id, file.PageSize, file.PageCount, last));
     }
 
+    private void Detach(TreeNode node)
+    {
+        View = View.IsInTrash(node) ? View with { TrashSize = View.TrashSize - View.Measure(node) } : View;
+        View = View.Detach(node, Index);
+    }
+
     private void Load(Dictionary<int, (ulong Run, ulong Number)> last)
     {
         Dictionary<int, List<Extent>> owned = Heap.Load();
@@ -313,5 +324,7 @@ internal sealed class TreeState
             _databaseFiles.MarkUsed(database.StoreFile);
             RecordCommit(database, last[database.StoreFile]);
         }
+
+        View = View with { TrashSize = View.Measure(View.Find(TreePath.Trash)) };
     }
 }

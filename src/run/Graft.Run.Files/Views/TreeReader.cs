@@ -9,7 +9,16 @@ internal abstract class TreeReader : ITreeReader
 
     public int EntryCount => View.EntryCount;
 
+    public int DatabaseCount => View.Files.Count;
+
     public long TotalBytes => View.TotalBytes;
+
+    public TreeSize TrashSize => View.TrashSize;
+
+    public DateTimeOffset? OldestDeletion =>
+        View.Find(TrashFolder.Parent)
+            ?.Children.Keys.Select(static name => TrashFolder.Parse(name.Span)?.Time)
+            .FirstOrDefault(static time => time is not null);
 
     /// <summary>The view to read. May differ from call to call.</summary>
     internal abstract TreeView View { get; }
@@ -19,6 +28,12 @@ internal abstract class TreeReader : ITreeReader
         TreeView view = View;
         entry = view.Find(path) is { Id: not 0 } node ? view.EntryOf(node) : default;
         return entry.Kind != TreeEntryKind.Free;
+    }
+
+    public TreeSize Measure(TreePath path)
+    {
+        TreeView view = View;
+        return view.Measure(view.Find(path));
     }
 
     public TreePath? FindPath(int id, ulong version)
@@ -42,13 +57,14 @@ internal abstract class TreeReader : ITreeReader
             : [];
     }
 
-    public IReadOnlyList<TreePath> ListDatabases()
+    public IReadOnlyList<TreePath> ListDatabases(bool inTrash = false)
     {
         TreeView view = View;
         return
         [
             .. view
                 .Files.Values.Select(file => view.PathOf(view[file.Entry]))
+                .Where(path => (path.Root == TreePath.Trash) == inTrash)
                 .OrderBy(static path => path.Bytes, TreeNode.ByteOrder),
         ];
     }

@@ -36,6 +36,9 @@ internal sealed record TreeView
     /// <summary>The total size of the files and links.</summary>
     internal long FileBytes { get; init; }
 
+    /// <inheritdoc cref="ITreeReader.TrashSize"/>
+    internal TreeSize TrashSize { get; init; }
+
     /// <summary>The log index of the state that was read from disk. Earlier changes aren't known one by one.</summary>
     internal ulong LoadedAt { get; init; }
 
@@ -77,7 +80,7 @@ internal sealed record TreeView
             node.Id,
             node.Kind,
             node.Attributes,
-            node.Kind == TreeEntryKind.Database ? Files[node.StoreFile].Bytes : node.Size,
+            node.Kind == TreeEntryKind.Database ? Files.GetValueOrDefault(node.StoreFile)?.Bytes ?? 0 : node.Size,
             node.Version,
             node.IsIncomplete
         )
@@ -119,10 +122,21 @@ internal sealed record TreeView
         }
     }
 
-    /// <summary>Lists the databases in the ordinal order of their names.</summary>
+    /// <summary>Returns the size of an entry and everything inside it, or zero for null.</summary>
+    internal TreeSize Measure(TreeNode? top) =>
+        top is null
+            ? default
+            : Walk(top).Aggregate(default(TreeSize), (sum, each) => sum + TreeSize.Of(EntryOf(each.Node)));
+
+    /// <summary>Returns whether an attached entry is the trash or lies inside it.</summary>
+    internal bool IsInTrash(TreeNode node) =>
+        node.Parent == 0 ? node.Name.AsSpan().SequenceEqual(TreePath.Trash.Bytes.Span) : IsInTrash(this[node.Parent]);
+
+    /// <summary>Lists the databases outside the trash, in the ordinal order of their names.</summary>
     internal IReadOnlyList<PageDatabase> ListDatabases() =>
         [
             .. Files
+                .Where(file => !IsInTrash(this[file.Value.Entry]))
                 .Select(file => new PageDatabase(
                     PathOf(this[file.Value.Entry]).ToString(),
                     file.Key,

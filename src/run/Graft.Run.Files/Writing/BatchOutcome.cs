@@ -12,6 +12,6 @@ internal readonly record struct BatchOutcome(PageOutcome Outcome, int Position, 
     /// <summary>Returns the <see cref="TreeEntry.Version"/> that the operation at a position assigned.</summary>
     internal ulong VersionOf(int position) => TreeEntry.VersionOf(Index, position);
 
-    /// <summary>Whether the batch may have been applied, or may yet be, although the run is over.</summary>
-    internal bool IsUnknown { get; init; }
+    /// <summary>Whether the batch was rejected for a lack of disk space.</summary>
+    internal bool IsDiskFull { get; init; }
 }

@@ -12,7 +12,13 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
     // The number of commands that may still change the tree. Each run has a log of its own.
     private int _undecided;
 
+    // The number of times that FreeSpace has succeeded.
+    private int _freed;
+
     internal IPageWriter Writer => writer;
+
+    /// <inheritdoc cref="PageRun.FreeSpace"/>
+    internal Func<ValueTask<bool>>? FreeSpace { get; set; }
 
     /// <summary>Begins a run, which fences off further commands from earlier runs on any node.</summary>
     /// <param name="cancellation">Canceled when this node loses leadership.</param>
@@ -47,6 +53,37 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
     /// or end of a run may still come first, but the transaction is then refused too.
     /// </remarks>
     internal async ValueTask<BatchOutcome> SendBatchAsync(
+        ReadOnlyMemory<byte> command,
+        WaitingCommit? commit,
+        CancellationToken cancellation
+    )
+    {
+        while (true)
+        {
+            // Commands that were in flight together need the space only once.
+            int freed = Volatile.Read(ref _freed);
+            BatchOutcome outcome = await SendWithoutFreeingAsync(command, commit, cancellation);
+            if (!outcome.IsDiskFull || FreeSpace is not { } free)
+            {
+                return outcome;
+            }
+
+            if (freed == Volatile.Read(ref _freed))
+            {
+                if (!await free())
+                {
+                    return outcome;
+                }
+
+                Interlocked.Increment(ref _freed);
+            }
+
+            commit = null;
+        }
+    }
+
+    /// <summary>Like <see cref="SendBatchAsync"/>, but never calls <see cref="FreeSpace"/>.</summary>
+    internal async ValueTask<BatchOutcome> SendWithoutFreeingAsync(
         ReadOnlyMemory<byte> command,
         WaitingCommit? commit,
         CancellationToken cancellation
@@ -112,7 +149,10 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             catch (RejectedException rejection)
                 when (rejection.Reason is RejectReason.DiskFull or RejectReason.TooLarge)
             {
-                return new BatchOutcome(PageOutcome.Refused, 0, rejection.Message, 0);
+                return new BatchOutcome(PageOutcome.Refused, 0, rejection.Message, 0)
+                {
+                    IsDiskFull = rejection.Reason == RejectReason.DiskFull,
+                };
             }
             catch (RejectedException rejection) when (rejection.Reason == RejectReason.NotLeader && writer.IsLeader)
             {
@@ -121,10 +161,7 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             catch (Exception exception)
                 when (exception is GraftException or ApplyHaltedException or OperationCanceledException)
             {
-                return new BatchOutcome(PageOutcome.RunIsOver, 0, exception.Message, 0)
-                {
-                    IsUnknown = exception is not RejectedException,
-                };
+                return new BatchOutcome(PageOutcome.RunIsOver, 0, exception.Message, 0);
             }
 
             try

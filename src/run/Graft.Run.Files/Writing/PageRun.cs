@@ -20,6 +20,16 @@ internal sealed class PageRun
     /// <summary>The run number. Later runs have higher numbers.</summary>
     internal ulong Number { get; }
 
+    /// <summary>
+    /// Called from any thread when a command is rejected for a lack of disk space. Returns true if it has freed some,
+    /// and the command is then sent again.
+    /// </summary>
+    internal Func<ValueTask<bool>>? FreeSpace
+    {
+        get => _log.FreeSpace;
+        set => _log.FreeSpace = value;
+    }
+
     /// <summary>Begins a transaction. Transactions on one database must not overlap.</summary>
     /// <param name="database">The name of the database.</param>
     /// <param name="number">
@@ -71,6 +81,12 @@ internal sealed class PageRun
             done.SetResult();
         }
     }
+
+    /// <summary>Sends a batch without waiting for earlier ones, as <see cref="FreeSpace"/> must. Thread-safe.</summary>
+    /// <returns>Whether the batch was applied.</returns>
+    internal async ValueTask<bool> TrySendUnorderedAsync(TreeBatch batch) =>
+        await _log.SendWithoutFreeingAsync(batch.Encode(Number), commit: null, _runCancellation)
+            is { Outcome: PageOutcome.Done };
 
     /// <summary>
     /// Records in the log that all of the application's processes have exited, so that the next run may start

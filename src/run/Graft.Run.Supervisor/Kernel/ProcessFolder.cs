@@ -222,10 +222,6 @@ internal static unsafe class ProcessFolder
     internal static bool IsActive(int thread) =>
         ReadStatus(thread, stackalloc byte[StatusBytes]) is [(byte)'R' or (byte)'D', ..];
 
-    /// <summary>Returns whether a thread is in an uninterruptible sleep, usually for a disk.</summary>
-    internal static bool IsUninterruptible(int thread) =>
-        ReadStatus(thread, stackalloc byte[StatusBytes]) is [(byte)'D', ..];
-
     private static bool TryExamineLink(int process, int descriptor, out FileStatus link)
     {
         Span<byte> path = stackalloc byte[PathMax];

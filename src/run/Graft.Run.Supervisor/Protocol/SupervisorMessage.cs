@@ -5,7 +5,7 @@ namespace Graft.Run.Supervisor;
 /// </summary>
 internal enum SupervisorMessage : byte
 {
-    /// <summary>Its flag means that the supervisor reports the target and the failure of every rename.</summary>
+    /// <summary>A node with replicated directories refuses a supervisor that doesn't set the flag.</summary>
     Hello = 1,
     Pages = 2,
     Dropped = 3,
@@ -33,21 +33,20 @@ internal enum BarrierKind : ushort
     /// <summary>The exit code of a <c>graft exec</c> command.</summary>
     Command = 0,
 
-    /// <summary>Throttled writers or a hidden removal, for which the outcome is irrelevant.</summary>
+    /// <summary>Throttled writers, for which the outcome is irrelevant.</summary>
     Writers = 1,
 
     /// <summary>A sync.</summary>
     Sync = 2,
 
-    /// <summary>
-    /// A call that needs only the earlier hints to be processed. The node refuses it while a directory awaits a scan.
-    /// </summary>
+    /// <summary>A deletion under the supervisor of release 0.6.0, which the node lets continue at once.</summary>
     Hints = 3,
 }
 
 /// <summary>The kinds of message from the node to the supervisor.</summary>
 internal enum NodeMessage : byte
 {
+    /// <summary>Its flag means that the node needs no hints about deletions. Release 0.6.0 doesn't set it.</summary>
     Lease = 1,
     Decision = 2,
     Majority = 3,

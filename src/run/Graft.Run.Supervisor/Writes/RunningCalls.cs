@@ -8,22 +8,15 @@ namespace Graft.Run.Supervisor;
 /// <param name="stops">Stops threads.</param>
 internal sealed class RunningCalls(ThreadStops stops)
 {
-    /// <summary>How often <see cref="PollHidden"/> checks a call.</summary>
-    internal const int HiddenPollMilliseconds = 5;
-
     // Without the tracer, a thread that keeps running is assumed to have left its call after this time.
     private const int UntracedMilliseconds = 50;
 
     private readonly Dictionary<int, Call> _calls = [];
-    private readonly Dictionary<int, RunningRename> _renames = [];
-    private readonly Dictionary<int, RemovalCalls> _hidden = [];
     private (int Thread, int Number) _current;
     private int _pruneAt;
 
     /// <summary>The number of calls that have begun.</summary>
     internal long Begun { get; private set; }
-
-    internal bool HasRenames => _renames.Count > 0;
 
     /// <summary>Makes a suspended call the current one. Its thread's previous call has ended.</summary>
     internal void OnCall(in Notification call)
@@ -31,80 +24,6 @@ internal sealed class RunningCalls(ThreadStops stops)
         RemoveStopped();
         Remove(call.Process);
         _current = (call.Process, call.Number);
-
-        // This call may change the paths that show the outcome of another thread's rename.
-        foreach ((int thread, RunningRename rename) in _renames)
-        {
-            if (rename.HasMoved())
-            {
-                _renames.Remove(thread);
-            }
-            else
-            {
-                TryRemove(thread, _calls[thread]);
-            }
-        }
-    }
-
-    /// <summary>Returns whether the current call must be retried later, before it moves or removes a path.</summary>
-    /// <remarks>Only the paths show a rename's outcome, so other removals there must wait until it is known.</remarks>
-    internal bool AwaitsRename(ReadOnlySpan<byte> path)
-    {
-        bool overlaps = false;
-        foreach ((int thread, RunningRename rename) in _renames)
-        {
-            if (rename.Overlaps(path))
-            {
-                overlaps = true;
-
-                // A rename that waits for the disk can outlast the timeout for untraced threads.
-                if (HasEnded(thread, _calls[thread]) && !ProcessFolder.IsUninterruptible(thread))
-                {
-                    Remove(thread);
-                }
-            }
-        }
-
-        return overlaps;
-    }
-
-    /// <summary>Records that the current call, a rename, is about to continue.</summary>
-    internal void BeginRename(RunningRename rename)
-    {
-        Begin();
-        _renames[_current.Thread] = rename;
-    }
-
-    /// <summary>Records that the current call, which removes an unknown name, is about to continue.</summary>
-    internal void BeginHidden(RemovalCalls kind)
-    {
-        Begin();
-        _hidden[_current.Thread] = kind;
-    }
-
-    /// <summary>Returns the kinds of the calls from <see cref="BeginHidden"/> that may still be running.</summary>
-    /// <remarks>No timeout ends such a call, because a failover would undo its deletion if that came later.</remarks>
-    internal RemovalCalls PollHidden()
-    {
-        RemoveStopped();
-        RemovalCalls kinds = RemovalCalls.None;
-        foreach ((int thread, RemovalCalls kind) in _hidden)
-        {
-            Call call = _calls[thread];
-            if (Environment.TickCount64 - call.Time >= HiddenPollMilliseconds)
-            {
-                if (TryRemove(thread, call))
-                {
-                    continue;
-                }
-
-                stops.TryRequest(thread);
-            }
-
-            kinds |= kind;
-        }
-
-        return kinds;
     }
 
     /// <summary>Records that the current call is about to continue.</summary>
@@ -214,12 +133,6 @@ internal sealed class RunningCalls(ThreadStops stops)
     {
         bool isRemoved = _calls.Remove(thread, out Call call);
         call.File?.OnCallEnded(call.Events);
-        _hidden.Remove(thread);
-        if (_renames.Remove(thread, out RunningRename? rename) && !rename.HasMoved())
-        {
-            rename.OnFailed();
-        }
-
         return isRemoved;
     }
 

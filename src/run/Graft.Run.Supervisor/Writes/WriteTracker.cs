@@ -24,7 +24,6 @@ internal sealed class WriteTracker : IDisposable
     private readonly PacedWrites _writes;
     private readonly ProgramPause _pause;
     private readonly IncomingFiles _incoming;
-    private readonly HiddenRemovals _removals;
     private readonly WatchedAddresses _addresses;
     private readonly FileWatches _watches = new();
     private readonly CallerPath _path = new();
@@ -63,7 +62,6 @@ internal sealed class WriteTracker : IDisposable
         _pacer = new WritePacer(() => node.SendBarrier(BarrierKind.Writers), TimeProvider.System);
         _writes = new PacedWrites(listener, _running, _pacer);
         _incoming = new IncomingFiles(roots, node);
-        _removals = new HiddenRemovals(_running, node);
         _pause = new ProgramPause(_running, stops, databases, roots, node);
     }
 
@@ -76,7 +74,6 @@ internal sealed class WriteTracker : IDisposable
     /// <summary>How soon <see cref="Poll"/> must run.</summary>
     internal int PollMilliseconds =>
         _pause.HasRequests || _untraced.HasWaiting ? 1
-        : _removals.IsAnnounced ? RunningCalls.HiddenPollMilliseconds
         : _watches.IsEmpty ? int.MaxValue
         : FileWatches.PollMilliseconds;
 
@@ -99,7 +96,6 @@ internal sealed class WriteTracker : IDisposable
             _untraced.Poll();
         }
 
-        _removals.Poll();
         _syncs.Poll(_isHeld);
         _watches.Poll();
         _synchronous.WarnIfSlowed();
@@ -125,11 +121,7 @@ internal sealed class WriteTracker : IDisposable
                 break;
             case NodeMessage.Decision when _syncs.Decide(message.Number, message.Flags == MessageHeader.Yes):
                 break;
-            case NodeMessage.Decision when _removals.TryPostpone(message.Number, message.Flags == MessageHeader.Yes):
-                break;
-            case NodeMessage.Decision
-                when _incoming.TryRelease(message.Number, out Notification call)
-                    || _removals.TryRelease(message.Number, out call):
+            case NodeMessage.Decision when _incoming.TryRelease(message.Number, out Notification call):
                 _held.Enqueue(call);
                 Release();
                 break;
@@ -214,8 +206,6 @@ internal sealed class WriteTracker : IDisposable
         bool mustWait = _synced.Report(call, Examined?.Status);
         if (mustWait)
         {
-            // An outside deletion that follows the sync must not coincide with the thread's earlier calls.
-            _removals.Poll();
             _syncs.Hold(call);
         }
 
@@ -368,10 +358,8 @@ internal sealed class WriteTracker : IDisposable
     internal bool TryHoldIncoming(in Notification call, CallerPath from, CallerPath to, bool isLink) =>
         _incoming.TryHold(call, from, to, isLink);
 
-    /// <inheritdoc cref="HiddenRemovals.TryHold"/>
-    /// <remarks>Before Linux 5.19, each signal cancels a held call, and its repetition needs a new decision.</remarks>
-    internal bool TryHoldHiddenRemoval(in Notification call, RemovalCalls kind) =>
-        (_removals.WasInterrupted(call) && _stepper.TryBlockSignals(_listener, call)) || _removals.TryHold(call, kind);
+    /// <summary>Records that the current call deletes or renames a name that the supervisor can't read.</summary>
+    internal void OnHiddenRemoval() => _running.Begin();
 
     internal void OnRename(CallerPath from, CallerPath to)
     {
@@ -385,15 +373,6 @@ internal sealed class WriteTracker : IDisposable
             _files.Forget(from.Status.Identity);
         }
     }
-
-    /// <inheritdoc cref="RunningCalls.AwaitsRename"/>
-    internal bool AwaitsRename(int thread, CallerPath path) =>
-        _running.HasRenames
-        && !path.Real.IsEmpty
-        && _running.AwaitsRename(_mounts.FindReplicated(thread, path.Real, path.Status.Kind == FileKind.Directory));
-
-    /// <inheritdoc cref="RunningCalls.BeginRename"/>
-    internal void BeginRename(RunningRename rename) => _running.BeginRename(rename);
 
     /// <summary>Records that a file or directory gets a new name, or refuses the link or rename.</summary>
     internal bool TryRefuseNewName(in Notification call, FileIdentity file, CallerPath from, CallerPath to)

@@ -36,11 +36,22 @@ internal sealed class ProgramApi(
         parts with
         {
             Application = data,
-            Vitals = vitals => parts.Vitals(vitals with { DatabaseBytes = data.DatabaseBytes }),
-            ApiRoutes = (cluster, vitals) =>
-                new ProgramApi(options, data, cluster, vitals, output).CreateRoutes(
-                    new RestoreApi(options, data, cluster.Options, maintenance)
+            Vitals = vitals =>
+                parts.Vitals(
+                    (
+                        options.Roots.Count > 0 ? TrashApi.Describe(vitals, data.Machine.Tree, options.Trash) : vitals
+                    ) with
+                    {
+                        DatabaseBytes = data.DatabaseBytes,
+                    }
                 ),
+            ApiRoutes = (cluster, vitals) =>
+                [
+                    .. new ProgramApi(options, data, cluster, vitals, output).CreateRoutes(
+                        new RestoreApi(options, data, cluster.Options, maintenance)
+                    ),
+                    .. new TrashApi(data, maintenance).CreateRoutes(),
+                ],
         };
 
     // The application's files and output may contain secrets, so the permission read gives no access.
@@ -139,9 +150,22 @@ internal sealed class ProgramApi(
         );
         response["default_database"] = ProgramDatabaseNames.Find(replicated, first, out _);
         response["directories"] = ArrayOf(directories.Select(static name => (JsonNode)name));
-        response["entries"] = (long)(tree?.EntryCount ?? 0);
-        response["bytes"] = tree?.TotalBytes ?? 0;
-        response["restoring"] = tree?.IsRestoring ?? false;
+        TreeSize trash = tree?.TrashSize ?? default;
+        bool awaitsRestore = tree is not null && Trash.AwaitsRestore(tree);
+        response["entries"] = (long)(tree?.EntryCount ?? 0) - trash.Entries;
+        response["bytes"] = (tree?.TotalBytes ?? 0) - trash.Bytes;
+        response["restoring"] = tree is { IsRestoring: true } && !awaitsRestore;
+        if (tree is not null && options.Roots.Count > 0)
+        {
+            response["trash"] = new JsonObject
+            {
+                ["files"] = (long)trash.Files,
+                ["bytes"] = trash.Bytes,
+                ["reach_seconds"] = Trash.FindReachSeconds(tree, TimeProvider.System),
+                ["retention_seconds"] = options.Trash.Retention.TotalSeconds,
+                ["awaits_restore"] = awaitsRestore,
+            };
+        }
     }
 
     private JsonObject Describe(MemberReport report, GroupStatus status)

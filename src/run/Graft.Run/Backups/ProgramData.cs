@@ -42,7 +42,7 @@ internal sealed class ProgramData(ProgramOptions options, PageStateMachine machi
 
     /// <summary>Returns why a tree isn't a consistent state of the application, or null if it is.</summary>
     internal static string? WhyIncomplete(ITreeReader tree) =>
-        tree.IsRestoring ? "a restore had not finished"
+        tree.IsRestoring && !Trash.AwaitsRestore(tree) ? "a restore had not finished"
         : tree.List(default).FirstOrDefault(static root => root.Entry.IsIncomplete).Name is { } name
             ? $"the first import of the directory {new TreePath(name)} had not finished"
         : null;

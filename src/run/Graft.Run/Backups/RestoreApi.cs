@@ -226,7 +226,7 @@ internal sealed class RestoreApi(
             await host.MaintainAsync(
                 async (run, cancellationToken) =>
                 {
-                    restore = new TreeRestore(run, data.Machine, cancellationToken);
+                    restore = new TreeRestore(run, data.Machine, cancellationToken) { TrashPolicy = options.Trash };
                     await Task.Run(() => work(restore), CancellationToken.None);
                     isDone = true;
                 },

@@ -33,26 +33,18 @@ internal sealed record TreeItem(
     /// <summary>
     /// Lists an entry of a replicated tree and everything inside it, or all roots for the empty path.
     /// </summary>
-    /// <remarks>Includes what the next run would restore from the trash, because a wipe may be under way.</remarks>
+    /// <remarks>Omits the trash, except for the entries of release 0.6.0 that the next run would restore.</remarks>
     internal static IEnumerable<TreeItem> List(ITreeReader tree, TreePath top)
     {
-        ILookup<TreePath, (TreePath Path, TreePath Stored)> restorable = Trash
-            .ListRestorable(tree)
-            .ToLookup(static each => each.Path.Parent);
+        ILookup<TreePath, (TreePath Path, TreePath Stored)> restorable = TrashRestoration
+            .OfLegacy(tree)
+            .Entries.ToLookup(static each => each.Path.Parent);
         var pending = new Stack<(TreePath Path, TreePath Stored)>([(top, top)]);
         while (pending.TryPop(out (TreePath Path, TreePath Stored) next))
         {
-            if (tree.TryFind(next.Stored, out TreeEntry entry))
+            foreach (TreeItem item in ListStored(tree, [next]))
             {
-                using ITreeContent? content = tree.Open(next.Stored);
-                entry = content?.Entry ?? entry;
-                yield return new TreeItem(
-                    next.Path,
-                    entry.Kind,
-                    entry.Attributes,
-                    entry.Size,
-                    content is null ? Nothing : content.Read
-                );
+                yield return item;
             }
 
             foreach ((TreePath Path, TreePath Stored) each in restorable[next.Path])
@@ -60,9 +52,32 @@ internal sealed record TreeItem(
                 pending.Push(each);
             }
 
-            foreach ((byte[] name, _) in tree.List(next.Stored).Reverse())
+            foreach ((byte[] name, _) in tree.List(next.Path).Reverse())
             {
-                pending.Push((next.Path.Child(name), next.Stored.Child(name)));
+                pending.Push((next.Path.Child(name), next.Path.Child(name)));
+            }
+        }
+    }
+
+    /// <summary>Lists the entries that a tree has at the stored paths, under the other paths.</summary>
+    internal static IEnumerable<TreeItem> ListStored(
+        ITreeReader tree,
+        IEnumerable<(TreePath Path, TreePath Stored)> entries
+    )
+    {
+        foreach ((TreePath path, TreePath stored) in entries)
+        {
+            if (tree.TryFind(stored, out TreeEntry entry))
+            {
+                using ITreeContent? content = tree.Open(stored);
+                entry = content?.Entry ?? entry;
+                yield return new TreeItem(
+                    path,
+                    entry.Kind,
+                    entry.Attributes,
+                    entry.Size,
+                    content is null ? Nothing : content.Read
+                );
             }
         }
     }

@@ -23,6 +23,8 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
     /// <summary>The limits of the replica's tree.</summary>
     internal TreeLimits Limits { get; init; } = new();
 
+    internal TrashPolicy TrashPolicy { get; init; } = new();
+
     private ITreeReader Tree => machine.Tree;
 
     /// <summary>Returns the kind that an entry has in a backup. A root that is a file stands for a database.</summary>
@@ -97,16 +99,28 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
             }
         }
 
+        await MakeRoomAsync(kinds);
+
         // In a full tree, the new roots must wait for the deletions.
         TreePath[] roots = [.. kinds.Keys.Where(static path => path.IsRoot)];
         TreePath[] added = [.. roots.Where(root => !Tree.TryFind(root, out _))];
         TreePath[] postponed = Tree.EntryCount + added.Length > Limits.EntriesMax ? added : [];
         await AddAsync(static batch => batch.TryAddRestoring(true));
+        if (Tree.TryFind(TrashFolder.Parent, out TreeEntry folders) && folders.IsIncomplete)
+        {
+            // The backup ends the wait after a wipe.
+            await AddAsync(static batch => batch.TryAddIncomplete(TrashFolder.Parent, isIncomplete: false));
+        }
+
         await MarkRootsAsync(roots.Except(postponed), kinds, isIncomplete: true);
         await FlushAsync();
 
-        // Deleting first keeps the tree within its limits. The next run must not add the trash to the backup's files.
-        var pending = new Stack<TreePath>([.. roots, .. roots.Select(Trash.PathOf)]);
+        // Deleting first keeps the tree within its limits. The next run must not add the trash of release 0.6.0 to
+        // the backup's files.
+        var pending = new Stack<TreePath>([
+            .. roots,
+            .. roots.Select(static root => TreePath.Trash.Child(root.Bytes.Span)),
+        ]);
         while (pending.TryPop(out TreePath path))
         {
             if (Tree.TryFind(path, out TreeEntry entry) && KindOf(path, entry) != kinds.GetValueOrDefault(path))
@@ -141,6 +155,19 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
         {
             throw new IOException(reason.Length > 0 ? reason : "This node is no longer the leader.");
         }
+    }
+
+    // The trash must not keep a backup from fitting into the limits of the tree.
+    private async Task MakeRoomAsync(IReadOnlyDictionary<TreePath, TreeEntryKind> kinds)
+    {
+        var trash = new Trash(Tree, run, TrashPolicy, TimeProvider.System);
+        run.FreeSpace = trash.FreeSpaceAsync;
+        int replaced = kinds.Keys.Where(static path => path.IsRoot).Sum(root => Tree.Measure(root).Entries);
+        await trash.FreeEntriesAsync((long)Tree.EntryCount - replaced + kinds.Count - Limits.EntriesMax);
+        await trash.FreeDatabasesAsync(
+            kinds.Where(static each => each.Value == TreeEntryKind.Database).Select(static each => each.Key),
+            Limits.DatabasesMax
+        );
     }
 
     private async Task MarkRootsAsync(

@@ -102,6 +102,7 @@ internal sealed class ExecRouter(
         {
             (ExecSituation situation, string leader) = await ObserveAsync(cancellation);
             RunCommands? commands = host.Runner.Commands;
+            situation = situation with { IsDiskFull = situation.IsLeader && host.Runner.IsDiskFull };
             situation = situation with
             {
                 HasRun = situation.IsLeader ? commands is not null : situation.HasRun,

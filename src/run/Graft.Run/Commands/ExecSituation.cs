@@ -24,14 +24,19 @@ internal readonly record struct ExecSituation(bool IsLeader, ProgramState State,
     /// <summary>Whether the command was started with <c>-q</c>, as by cron, and so must not delay a recovery.</summary>
     internal bool IsUnattended { get; init; }
 
+    /// <summary>Whether this machine's run has changes that the cluster lacks the disk space for.</summary>
+    /// <remarks>A deletion would wait for those changes, so the run must end before a command frees space.</remarks>
+    internal bool IsDiskFull { get; init; }
+
     /// <summary>Whether the application may be down. Only then does <see cref="IsUnattended"/> matter.</summary>
     internal bool IsDown =>
-        State != ProgramState.Up && (Failures > 0 || State is ProgramState.Maintenance or ProgramState.Waiting);
+        IsDiskFull
+        || (State != ProgramState.Up && (Failures > 0 || State is ProgramState.Maintenance or ProgramState.Waiting));
 
     /// <remarks>
     /// A command must not run alongside an application that is about to crash, which would kill the command. Nor may a
     /// command stop an application that is merely slow to start. So an unclear situation waits until it becomes clear,
-    /// and a maintenance run begins only between two attempts.
+    /// and a maintenance run begins only between two attempts, or if the disks are full.
     /// </remarks>
     internal ExecRoute Route =>
         State switch
@@ -40,6 +45,9 @@ internal readonly record struct ExecSituation(bool IsLeader, ProgramState State,
                 ? ExecRoute.Skip
                 : ExecRoute.Refuse,
             ProgramState.Waiting => ExecRoute.Refuse,
+            not ProgramState.Maintenance when IsDiskFull && HasRun => IsUnattended
+                ? ExecRoute.Here
+                : ExecRoute.Maintenance,
             ProgramState.Maintenance when !IsLeader || IsUnattended => ExecRoute.Refuse,
             ProgramState.Failing
                 when !HasRun && !IsUnattended && (Failures >= FailoverPolicy.AttemptsPerMachine || IsOverdue) =>

@@ -14,6 +14,9 @@ internal sealed class DirectoryRun : IDisposable
     // The kernel queues 16,384 events by default, and an overflow costs a scan of all roots.
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
+    // The node estimates the disk's capacity at this interval.
+    private static readonly TimeSpan HeadroomInterval = TimeSpan.FromMilliseconds(100);
+
     private readonly ILogger _logger;
     private readonly SemaphoreSlim _wake = new(0);
     private readonly CancellationTokenSource _stopping = new();
@@ -34,9 +37,6 @@ internal sealed class DirectoryRun : IDisposable
 
     /// <summary>The root that was replaced from outside during the run, if any.</summary>
     internal TreePath? Replaced { get; private set; }
-
-    /// <summary>Restores the trash after a wipe, or throws an <see cref="IOException"/>.</summary>
-    internal required Func<Task> Restore { get; init; }
 
     /// <summary>Called at each poll. Throws an <see cref="IOException"/> if the application must be stopped.</summary>
     internal required Action Check { get; init; }
@@ -75,25 +75,16 @@ internal sealed class DirectoryRun : IDisposable
             Replaced = root;
             foreign(root);
         };
-        _loops = Task.WhenAll(GuardAsync(PollAsync, fail), RunIsolatedAsync(() => GuardAsync(WorkAsync, fail)));
+        _loops = Task.WhenAll(
+            GuardAsync(PollAsync, fail),
+            GuardAsync(KeepHeadroomAsync, fail),
+            RunIsolatedAsync(() => GuardAsync(WorkAsync, fail))
+        );
     }
 
     /// <inheritdoc cref="DirectorySync.EndAsync"/>
     internal async Task EndAsync(bool mayFlush)
     {
-        // The application may have exited because of an rm -rf that is still under way.
-        long started = TimeProvider.System.GetTimestamp();
-        while (
-            mayFlush
-            && !_aborted.IsCancellationRequested
-            && !_hasFailed
-            && Sync.MayBecomeWiped()
-            && TimeProvider.System.GetElapsedTime(started) < Trash.RetentionMax
-        )
-        {
-            await Task.Delay(PollInterval, CancellationToken.None);
-        }
-
         if (!mayFlush)
         {
             await _aborted.CancelAsync();
@@ -104,11 +95,7 @@ internal sealed class DirectoryRun : IDisposable
         Sync.Replaced = root => Replaced = root;
         try
         {
-            mayFlush =
-                !await RunIsolatedAsync(UndoWipeAsync)
-                && !_aborted.IsCancellationRequested
-                && !_hasFailed
-                && Replaced is null;
+            mayFlush = !_aborted.IsCancellationRequested && !_hasFailed && Replaced is null;
             if (await RunIsolatedAsync(() => Sync.EndAsync(mayFlush, _aborted.Token)) is { } failure)
             {
                 Log.Warns(_logger, $"The application's last changes to its files were not replicated. {failure}");
@@ -118,40 +105,6 @@ internal sealed class DirectoryRun : IDisposable
         {
             // The mirror moves the files that weren't replicated aside.
         }
-    }
-
-    // Returns whether there was a wipe.
-    private async Task<bool> UndoWipeAsync()
-    {
-        if (!Sync.HasLostFiles())
-        {
-            return false;
-        }
-
-        Sync.Stop("A replicated directory or database was deleted or replaced from outside.");
-        try
-        {
-            await Sync.Trash.IncludeAmbiguousAsync();
-        }
-        catch (BatchRefusedException refused)
-        {
-            Log.Warns(
-                _logger,
-                "Could not restore the files that were deleted while the application was deleting files too. "
-                    + $"{refused.Message.TrimEnd('.')}. If files are missing, restore them from a backup."
-            );
-        }
-
-        try
-        {
-            await Restore();
-        }
-        catch (IOException exception)
-        {
-            Log.Warns(_logger, exception.Message);
-        }
-
-        return true;
     }
 
     private void Wake()
@@ -200,6 +153,15 @@ internal sealed class DirectoryRun : IDisposable
             {
                 Wake();
             }
+        }
+    }
+
+    private async Task KeepHeadroomAsync()
+    {
+        using var timer = new PeriodicTimer(HeadroomInterval);
+        while (await timer.WaitForNextTickAsync(_stopping.Token))
+        {
+            await Sync.KeepHeadroomAsync();
         }
     }
 

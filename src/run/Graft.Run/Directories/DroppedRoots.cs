@@ -6,10 +6,21 @@ namespace Graft.Run;
 /// <remarks>If such a directory is added again, it is imported, rather than reset to the cluster's old state.</remarks>
 internal static class DroppedRoots
 {
-    /// <summary>Marks the tree's directories that aren't among a run's.</summary>
+    /// <summary>Marks the tree's directories that aren't among a run's. Without any, also deletes the trash.</summary>
     /// <exception cref="IOException">The cluster didn't accept the change.</exception>
     internal static async Task MarkAsync(PageRun run, ITreeReader tree, IReadOnlyList<ProgramRoot> roots)
     {
+        // Only a run with directories expires the trash.
+        if (roots.Count == 0 && tree.OldestDeletion is not null)
+        {
+            TreeBatch deletion = run.NewBatch();
+            deletion.TryAddDelete(TrashFolder.Parent);
+            if (await run.SendAsync(deletion) is { Outcome: not PageOutcome.Done } failed)
+            {
+                throw new IOException($"Could not delete the trash of the former directories. {failed.Reason}");
+            }
+        }
+
         foreach ((byte[] name, TreeEntry entry) in tree.List(default))
         {
             var root = new TreePath(name);

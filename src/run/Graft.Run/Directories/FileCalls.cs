@@ -40,6 +40,7 @@ internal static unsafe class FileCalls
     private const int NotDirectory = 20;
     private const int LinkLoop = 40;
     private const int SymbolicLinkItself = 0x100;
+    private const int EmptyPath = 0x1000;
     private const long NsPerSecond = 1_000_000_000;
 
     /// <summary>Whether the last call failed because its path leads nowhere, or through a symbolic link.</summary>
@@ -84,42 +85,16 @@ internal static unsafe class FileCalls
     internal static int Replace(int descriptor, int with) =>
         Call(Number.Duplicate3, with, descriptor, Linux.CloseOnExecute);
 
-    internal static int Stat(int directory, ReadOnlySpan<byte> name, bool follows, out RawStatus status)
-    {
-        fixed (RawStatus* to = &status)
-        {
-            return At(Number.StatusAt, directory, name, (nint)to, follows ? 0 : SymbolicLinkItself);
-        }
-    }
+    internal static int Stat(int directory, ReadOnlySpan<byte> name, bool follows, out RawStatus status) =>
+        Stat(directory, name, follows ? 0 : SymbolicLinkItself, out status);
 
-    internal static int Stat(int descriptor, out RawStatus status)
-    {
-        fixed (RawStatus* to = &status)
-        {
-            return Call(Number.FileStatus, descriptor, (nint)to);
-        }
-    }
+    internal static int Stat(int descriptor, out RawStatus status) => Stat(descriptor, [], EmptyPath, out status);
 
-    /// <summary>Returns when a file was created, or null if that is unknown (statx(2)).</summary>
+    /// <summary>Returns when a file was created, or null if that is unknown.</summary>
     internal static DateTime? ReadCreationTime(ReadOnlySpan<byte> path) =>
-        ReadCreationTime(WorkingDirectory, path, follows: true);
-
-    /// <inheritdoc cref="ReadCreationTime(ReadOnlySpan{byte})"/>
-    internal static DateTime? ReadCreationTime(int directory, ReadOnlySpan<byte> name, bool follows)
-    {
-        // STATX_BTIME, and the position of stx_btime in units of 8 bytes.
-        const int BirthTime = 0x800;
-        const int Position = 10;
-        long* status = stackalloc long[32];
-        return
-            At(Number.ExtendedStatus, directory, name, follows ? 0 : SymbolicLinkItself, BirthTime, (nint)status) == 0
-            && (status[0] & BirthTime) != 0
-            && status[Position] > 0
-            ? DateTime
-                .UnixEpoch.AddSeconds(status[Position])
-                .AddTicks((status[Position + 1] & uint.MaxValue) / TimeSpan.NanosecondsPerTick)
+        Stat(WorkingDirectory, path, follows: true, out RawStatus status) == 0 && status.CreatedNs > 0
+            ? DateTime.UnixEpoch.AddTicks(status.CreatedNs / TimeSpan.NanosecondsPerTick)
             : null;
-    }
 
     /// <summary>Returns the type of a descriptor's file system (statfs(2)), or 0.</summary>
     internal static long FileSystemType(int descriptor)
@@ -297,6 +272,17 @@ internal static unsafe class FileCalls
         }
     }
 
+    private static int Stat(int directory, ReadOnlySpan<byte> name, int flags, out RawStatus status)
+    {
+        // AT_NO_AUTOMOUNT, which stat(2) implies, and STATX_BASIC_STATS with STATX_BTIME.
+        const int NoAutomount = 0x800;
+        const int Fields = 0xFFF;
+        fixed (RawStatus* to = &status)
+        {
+            return At(Number.ExtendedStatus, directory, name, flags | NoAutomount, Fields, (nint)to);
+        }
+    }
+
     private static int Call(Number call, nint a = 0, nint b = 0, nint c = 0, nint d = 0, nint e = 0)
     {
         int result;
@@ -307,42 +293,63 @@ internal static unsafe class FileCalls
         return result;
     }
 
-    /// <summary>The kernel's struct stat.</summary>
-    [StructLayout(LayoutKind.Explicit, Size = 144)]
+    /// <summary>The kernel's struct statx.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 256)]
     internal readonly struct RawStatus
     {
-        [FieldOffset(0)]
-        internal readonly ulong Device;
-
-        [FieldOffset(8)]
-        internal readonly ulong Inode;
-
-        [FieldOffset(16)]
-        private readonly ulong _links;
-
-        [FieldOffset(24)]
-        internal readonly uint Mode;
+        private const uint HasBirthTime = 0x800;
 
         [FieldOffset(28)]
-        private readonly uint _user;
+        internal readonly ushort Mode;
 
         [FieldOffset(32)]
+        internal readonly ulong Inode;
+
+        [FieldOffset(0)]
+        private readonly uint _fields;
+
+        [FieldOffset(16)]
+        private readonly uint _links;
+
+        [FieldOffset(20)]
+        private readonly uint _user;
+
+        [FieldOffset(24)]
         private readonly uint _group;
 
-        [FieldOffset(48)]
+        [FieldOffset(40)]
         private readonly long _size;
 
+        [FieldOffset(80)]
+        private readonly long _createdSeconds;
+
         [FieldOffset(88)]
-        private readonly long _modifiedSeconds;
+        private readonly uint _createdNs;
 
         [FieldOffset(96)]
-        private readonly long _modifiedNs;
-
-        [FieldOffset(104)]
         private readonly long _changedSeconds;
 
+        [FieldOffset(104)]
+        private readonly uint _changedNs;
+
         [FieldOffset(112)]
-        private readonly long _changedNs;
+        private readonly long _modifiedSeconds;
+
+        [FieldOffset(120)]
+        private readonly uint _modifiedNs;
+
+        [FieldOffset(136)]
+        private readonly uint _major;
+
+        [FieldOffset(140)]
+        private readonly uint _minor;
+
+        /// <summary>The device, encoded as in struct stat (new_encode_dev in linux/kdev_t.h).</summary>
+        internal ulong Device => (_minor & 0xFF) | (_major << 8) | ((_minor & ~0xFFu) << 12);
+
+        /// <inheritdoc cref="LocalStatus.CreatedNs"/>
+        internal long CreatedNs =>
+            (_fields & HasBirthTime) != 0 && _createdSeconds > 0 ? ToNs(_createdSeconds, _createdNs) : 0;
 
         internal LocalKind Kind =>
             (Mode >> 12) switch
@@ -364,7 +371,10 @@ internal static unsafe class FileCalls
                 new EntryAttributes((ushort)(Mode & 0xFFF), _user, _group, ToNs(_modifiedSeconds, _modifiedNs)),
                 ToNs(_changedSeconds, _changedNs),
                 _links
-            );
+            )
+            {
+                CreatedNs = CreatedNs,
+            };
 
         // Archives can give a file a time beyond the years 1678 to 2262, which 64 bits of nanoseconds cover.
         private static long ToNs(long seconds, long ns) =>
@@ -375,7 +385,6 @@ internal static unsafe class FileCalls
     {
         Read = 0,
         Close = 3,
-        FileStatus = 5,
         Poll = 7,
         Seek = 8,
         FileControl = 72,
@@ -386,7 +395,6 @@ internal static unsafe class FileCalls
         OpenAt = 257,
         CreateDirectoryAt = 258,
         ChangeOwnerAt = 260,
-        StatusAt = 262,
         UnlinkAt = 263,
         RenameAt = 264,
         SymbolicLinkAt = 266,

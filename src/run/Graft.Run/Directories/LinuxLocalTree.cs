@@ -83,14 +83,6 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
         return status;
     }
 
-    public long? ReadCreatedNs(TreePath path)
-    {
-        using Descriptor parent = OpenParent(path);
-        return parent.IsValid && FileCalls.ReadCreationTime(parent.Number, NameOf(path), follows: false) is { } created
-            ? (created - DateTime.UnixEpoch).Ticks * TimeSpan.NanosecondsPerTick
-            : null;
-    }
-
     public IReadOnlyList<byte[]>? List(TreePath directory)
     {
         using Descriptor opened = Open(directory, FileCalls.ReadOnly | DirectoryFlags, "list");

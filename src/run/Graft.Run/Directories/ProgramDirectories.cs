@@ -44,19 +44,19 @@ internal sealed class ProgramDirectories : IDisposable
     /// <param name="home">The node's data directory.</param>
     /// <param name="tree">This node's replica.</param>
     /// <param name="logger">The node's logger.</param>
+    /// <param name="trash">What the trash keeps, or null for the defaults.</param>
     /// <exception cref="IOException">A directory can't be used. The message gives the reason.</exception>
     internal ProgramDirectories(
         IReadOnlyList<ProgramRoot> roots,
         IReadOnlyList<string> excludes,
         string home,
         ITreeReader tree,
-        ILogger logger
+        ILogger logger,
+        TrashPolicy? trash = null
     )
     {
         (_roots, _logger) = (roots, logger);
         _aside = new AsideFolder(home, TimeProvider.System, Report);
-        Restorations = new RestorationReport(home, TimeProvider.System, message => Log.Warns(logger, message));
-        Restorations.Recover();
         _local = new LinuxLocalTree(roots) { Aside = _aside };
         var patterns = ExcludePatterns.Parse(excludes);
         TreePath? data = ProgramRoot.FindTreePath(roots, PhysicalPath.Resolve(home)) is { } inside
@@ -80,6 +80,7 @@ internal sealed class ProgramDirectories : IDisposable
         )
         {
             DeleteFormerDatabase = path => DeleteFormerDatabase?.Invoke(path.ToString()),
+            Trash = trash ?? new TrashPolicy(),
         };
         _mirror = new TreeMirror(_context);
     }
@@ -96,7 +97,8 @@ internal sealed class ProgramDirectories : IDisposable
     /// <summary>This node's replica.</summary>
     internal ITreeReader Tree => _context.Tree;
 
-    internal RestorationReport Restorations { get; }
+    /// <summary>Whether the current run can't replicate its changes for a lack of disk space.</summary>
+    internal bool IsDiskFull => _run is { Sync.IsDiskFull: true };
 
     public void Dispose()
     {
@@ -214,9 +216,7 @@ internal sealed class ProgramDirectories : IDisposable
             sync?.Problem ?? _mirrorFailure,
             string.Join(
                 '\n',
-                ((string[])[Restorations.Note, .. notes, unwatched, mounted, links, costly, skipped]).Where(
-                    static note => note.Length > 0
-                )
+                ((string[])[.. notes, unwatched, mounted, links, costly, skipped]).Where(static note => note.Length > 0)
             )
         );
     }
@@ -317,7 +317,7 @@ internal sealed class ProgramDirectories : IDisposable
         {
             string? failure = await DirectoryRun.RunIsolatedAsync(async () =>
             {
-                await Restorations.RestoreAsync(_context, run, isWiped: false);
+                await new Trash(Tree, run, _context.Trash, _context.Time).RestoreLegacyAsync();
                 _local.Reopen();
                 _local.ThrowIfSynchronous(_context.IsExcluded);
                 RunMirror(isFull: true, cancellation);
@@ -328,7 +328,6 @@ internal sealed class ProgramDirectories : IDisposable
             return failure is null
                 ? _run = new DirectoryRun(sync!, _logger, leading)
                 {
-                    Restore = () => Restorations.RestoreAsync(_context, run, isWiped: true),
                     Check = () => _local.ThrowIfSynchronous(_context.IsExcluded),
                 }
                 : throw new IOException(failure);

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Graft.Consensus;
 using Graft.Network;
+using Graft.Run.Files;
 
 namespace Graft.Run;
 
@@ -17,11 +18,12 @@ internal sealed class ProgramMeter : IDisposable
 
     /// <param name="node">This node.</param>
     /// <param name="read">Returns the application's part of this node's health report.</param>
-    /// <param name="wasRestored">Returns whether this machine reports the restoration of a wiped directory.</param>
-    internal ProgramMeter(NodeId node, Func<NodeVitals> read, Func<bool> wasRestored)
+    /// <param name="tree">Returns this node's replica, or null if the node replicates no directories.</param>
+    internal ProgramMeter(NodeId node, Func<NodeVitals> read, Func<ITreeReader?> tree)
     {
         _meter = new Meter(new MeterOptions(MeterName) { Tags = [new("graft.node", node.ToString())] });
-        ObserveVitals(read, wasRestored);
+        ObserveVitals(read);
+        ObserveTrash(tree);
         _responseWait = _meter.CreateHistogram(
             "graft.program.response.wait.duration",
             "s",
@@ -66,7 +68,7 @@ internal sealed class ProgramMeter : IDisposable
         Interlocked.Add(ref _syncFailures, hasFailed ? 1 : 0);
     }
 
-    private void ObserveVitals(Func<NodeVitals> read, Func<bool> wasRestored)
+    private void ObserveVitals(Func<NodeVitals> read)
     {
         _meter.CreateObservableGauge(
             "graft.program.up",
@@ -99,10 +101,26 @@ internal sealed class ProgramMeter : IDisposable
             () => read().ProgramUnreplicatedFiles ?? 0,
             description: "Files set aside on this machine because their data may not have been replicated."
         );
+    }
+
+    private void ObserveTrash(Func<ITreeReader?> tree)
+    {
         _meter.CreateObservableGauge(
-            "graft.program.files.restored",
-            () => wasRestored() ? 1 : 0,
-            description: "1 if this machine has restored deleted files and the report still exists, else 0."
+            "graft.program.trash.files",
+            () => tree()?.TrashSize.Files ?? 0,
+            description: "Deleted files that graft restore --deleted can bring back."
+        );
+        _meter.CreateObservableGauge(
+            "graft.program.trash.size",
+            () => tree()?.TrashSize.Bytes ?? 0,
+            "By",
+            "The size of the deleted files that the cluster keeps."
+        );
+        _meter.CreateObservableGauge(
+            "graft.program.trash.reach",
+            () => tree() is { } replica ? Trash.FindReachSeconds(replica, TimeProvider.System) ?? 0 : 0,
+            "s",
+            "The age of the oldest deletion in the trash, or 0 if the trash is empty."
         );
     }
 }

@@ -50,7 +50,7 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
     }
 
     /// <summary>Extends the run's lease to the given <see cref="Stopwatch.GetTimestamp"/> value.</summary>
-    internal void Extend(long until) => Send(NodeMessage.Lease, (ulong)until, isYes: false);
+    internal void Extend(long until) => Send(NodeMessage.Lease, (ulong)until, isYes: true);
 
     /// <summary>Makes the supervisor kill all processes of the run immediately.</summary>
     internal void Kill() => Send(NodeMessage.Lease, 0, isYes: false);

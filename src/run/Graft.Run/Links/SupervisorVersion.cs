@@ -11,7 +11,7 @@ internal static class SupervisorVersion
         BinaryPrimitives.ReadInt32LittleEndian(body) is not MessageHeader.Protocol and int version
             ? $"The supervisor uses protocol version {version}, but this node requires version "
                 + $"{MessageHeader.Protocol}."
-        // Without the targets and failures of renames, the node can't determine whose deletions to undo.
+        // Supervisors from before release 0.6.0 may lack the flag, and aren't supported with directories.
         : hasDirectories && hello.Flags != MessageHeader.Yes
             ? "The application can't start with --files, because the installed graft executable is older than this "
                 + "running node. Install the node's release again. Restart the node only if you are rolling back an "

@@ -1,4 +1,5 @@
 using Graft.Network;
+using Graft.Run.Files;
 
 namespace Graft.Run;
 
@@ -25,6 +26,9 @@ internal sealed record ProgramOptions
 
     /// <summary>The gitignore patterns of the paths in <see cref="Roots"/> that aren't replicated.</summary>
     internal IReadOnlyList<string> Excludes { get; init; } = [];
+
+    /// <summary>How long the cluster keeps the files that are deleted from <see cref="Roots"/>.</summary>
+    internal TrashPolicy Trash { get; init; } = new();
 
     /// <summary>The ports on which this machine accepts requests for the application.</summary>
     internal IReadOnlyList<AppProxyOptions> Doors { get; init; } = [];

@@ -25,6 +25,11 @@ internal sealed class ProgramPlacement(
     ILogger logger
 )
 {
+    private const string AwaitingRestore =
+        "A replicated directory or database was deleted or replaced from outside, just after other files were deleted. "
+        + "To get those files back, run graft restore --deleted 2m, or a longer time if the deletions took longer. To "
+        + "accept the deletions, run graft restore --deleted 0s.";
+
     private static readonly TimeSpan InventoryWaitMax = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
@@ -257,12 +262,16 @@ internal sealed class ProgramPlacement(
     )> ReadCatalogAsync(CancellationToken cancellation)
     {
         (string[], string[], long, PageStateMachine) catalog = default;
-        bool isRestoring = false;
+        string? obstacle = null;
         await pages.VisitAsync(
             visited =>
             {
                 var machine = (PageStateMachine)visited;
-                isRestoring = machine.Tree.IsRestoring;
+                obstacle =
+                    Trash.AwaitsRestore(machine.Tree) ? AwaitingRestore
+                    : machine.Tree.IsRestoring
+                        ? "A restore was interrupted, so the files are incomplete. Repeat graft restore."
+                    : null;
                 IReadOnlyList<(byte[] Name, TreeEntry Entry)> roots = machine.Tree.List(default);
                 catalog = (
                     NamesOf(TreeEntryKind.Database),
@@ -282,8 +291,6 @@ internal sealed class ProgramPlacement(
             },
             cancellation: cancellation
         );
-        return isRestoring
-            ? throw new IOException("A restore was interrupted, so the files are incomplete. Repeat graft restore.")
-            : catalog;
+        return obstacle is null ? catalog : throw new IOException(obstacle);
     }
 }

@@ -61,6 +61,9 @@ internal sealed class ProgramRunner(
     internal bool IsReady =>
         _running is not null && _monitor is { IsWarmingUp: false } && _stopping is { IsCancellationRequested: false };
 
+    /// <inheritdoc cref="ProgramDirectories.IsDiskFull"/>
+    internal bool IsDiskFull => directories is { IsDiskFull: true };
+
     /// <summary>The barrier for the responses of the latest run, even if that run has ended.</summary>
     internal IFileBarrier? Barrier => _barrier;
 

@@ -354,7 +354,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                     _ = DelayWriterAsync(message.Header.Number, StageAsync(message.Body.ToArray()));
                     break;
                 case SupervisorMessage.Barrier when (BarrierKind)message.Header.Flags == BarrierKind.Hints:
-                    Link.Decide(message.Header.Number, isCommitted: Databases.Hints?.IsScanPending() != true);
+                    Link.Decide(message.Header.Number, isCommitted: true);
                     break;
                 case SupervisorMessage.Barrier:
                     _ = DecideBarrierAsync(message.Header.Number, (BarrierKind)message.Header.Flags);
@@ -384,8 +384,6 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
             message.Dispose();
         }
 
-        // The supervisor may have exited before it reported the end of a call.
-        Databases.Hints?.Add(FileHint.RemovingHidden, (int)HiddenCalls.None, default);
         return exitCode;
     }
 

@@ -14,7 +14,7 @@ public sealed partial class DirectorySyncTests
             _files.Opening = null;
             _files.BeginSlowCall();
             Write(_files.Root, [2], "result");
-            Delete(upload);
+            _files.Delete(upload);
         };
 
         await CommitAsync();
@@ -106,8 +106,8 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
         long before = _sync.SentBytes;
 
-        RenameAsApplication(album, "album", AddDirectory("new"));
-        RenameAsApplication(b, "b", album);
+        _files.Rename(album, AddDirectory("new"), "album");
+        _files.Rename(b, album, "b");
         await CommitKeepingAsync((a, "r/album/a"), (b, "r/b"));
 
         Assert.Equal(before, _sync.SentBytes);
@@ -120,40 +120,15 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
         ModelInode[] results = [.. Enumerable.Range(0, EntriesMax).Select(n => AddDirectory($"{n}"))];
 
-        Delete(upload);
+        _files.Delete(upload);
         string? failure = await TryCommitAsync();
         string[] afterFailure = ListTree();
-        Delete(results[0]);
+        _files.Delete(results[0]);
         await CommitAsync();
 
         Assert.Contains("is reached", failure, StringComparison.Ordinal);
         Assert.Equal(["r/upload"], afterFailure);
         Assert.Equal(EntriesMax, _log.Machine.Tree.EntryCount);
-    }
-
-    [Theory]
-    [InlineData(true, false, true)]
-    [InlineData(true, true, false)]
-    [InlineData(false, true, true)]
-    public async Task A_full_disk_accepts_the_deletions_that_depend_on_no_other_change(
-        bool isByApplication,
-        bool hasOtherChange,
-        bool isDeleted
-    )
-    {
-        ModelInode old = Write(_files.Root, [1], "old");
-        await CommitAsync();
-        FillDisk();
-        _clock.Advance(TimeSpan.FromSeconds(1));
-
-        _ = hasOtherChange ? Write(_files.Root, [2]) : null;
-        (isByApplication ? (Action<ModelInode>)Delete : _files.Delete)(old);
-        _sync.Poll();
-        _clock.Advance(TimeSpan.FromSeconds(10));
-        _sync.Poll();
-        await TryCommitAsync();
-
-        Assert.Equal(isDeleted ? [] : ["r/old"], ListTree());
     }
 
     [Fact]
@@ -165,36 +140,11 @@ public sealed partial class DirectorySyncTests
         _log.Applied = () => wasLost |= _log.Read("r/pack") is null && ListTree().Length < loose.Length;
 
         WriteLarge(_files.Root, "pack");
-        Array.ForEach(loose, Delete);
+        Array.ForEach(loose, _files.Delete);
         await CommitAsync();
 
         Assert.False(wasLost);
         Assert.Equal(["r/pack"], ListTree());
-    }
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_full_disk_accepts_the_outside_deletion_of_a_dirty_log_unless_it_was_rotated(bool isRotated)
-    {
-        ModelInode log = Write(_files.Root, [1], "log");
-        await CommitAsync();
-        FillDisk();
-        Write(_files.Root, [2]);
-        _files.Write(log, [1, 1]);
-        if (isRotated)
-        {
-            _files.Rename(log, _files.Root, "log.1");
-            log = Write(_files.Root, [3], "log");
-        }
-
-        _files.Delete(log);
-        _sync.Poll();
-        _clock.Advance(TimeSpan.FromSeconds(10));
-        _sync.Poll();
-        await TryCommitAsync();
-
-        Assert.Equal(isRotated ? ["r/log"] : [], ListTree());
     }
 
     [Fact]
@@ -207,7 +157,7 @@ public sealed partial class DirectorySyncTests
         int discards = 0;
         _log.Applying = command => discards += _log.Machine.HasRoomFor(command, isDiskFull: true) ? 1 : 0;
 
-        Delete(deleted);
+        _files.Delete(deleted);
         Assert.NotNull(await TryCommitAsync());
         Assert.NotNull(await TryCommitAsync());
         Assert.Equal(1, discards);
@@ -261,20 +211,10 @@ public sealed partial class DirectorySyncTests
 
     private string[] ListTree() => [.. _log.ListTree(TreePath.Of("r")).Select(static each => each.Path)];
 
-    private void FillDisk() =>
+    // Accepts only what frees space while the tree has at least this size.
+    private void FillDisk(long bytes = 0) =>
         _log.Applying = command =>
-            _ = _log.Machine.HasRoomFor(command, isDiskFull: true)
+            _ = _log.Machine.HasRoomFor(command, isDiskFull: Tree.TotalBytes >= bytes)
                 ? 0
                 : throw new RejectedException(RejectReason.DiskFull, "The disk is full.");
-
-    private void Delete(ModelInode inode)
-    {
-        _sync.Add(FileHint.Removing, Parent, TreePath.Of(inode.Path));
-        if (inode.Kind == LocalKind.Directory)
-        {
-            _sync.Add(FileHint.RemovingDirectory, Parent, TreePath.Of(inode.Path));
-        }
-
-        _files.Delete(inode);
-    }
 }

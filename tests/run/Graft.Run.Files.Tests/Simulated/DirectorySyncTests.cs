@@ -8,11 +8,12 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
 {
     private const int Small = 16 << 10;
     private const int EntriesMax = 700;
-    private const int HintsMax = 2000;
 
     private readonly ModelClock _clock = new();
     private readonly FileManifest _manifest = new(new MemoryDisk());
     private readonly List<string> _replaced = [];
+    private readonly List<string> _warnings = [];
+    private SyncContext _context = null!;
     private ModelFileSystem _files = null!;
     private LocalPageLog _log = null!;
     private PageRun _run = null!;
@@ -23,7 +24,7 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
     {
         (_files, _log) = (new ModelFileSystem(_clock), await LocalPageLog.OpenAsync(_clock));
         _log.CommandBytesMax = 24 << 10;
-        var context = new SyncContext(
+        _context = new SyncContext(
             [TreePath.Of(ModelFileSystem.RootName)],
             _files,
             _log.Machine.Tree,
@@ -33,14 +34,11 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         )
         {
             SmallFileBytes = Small,
-            HintsMax = HintsMax,
+            Trash = new TrashPolicy { Warn = _warnings.Add },
             Limits = new TreeLimits { EntriesMax = EntriesMax },
         };
-        _run = await _log.BeginRunAsync();
-        await DirectoryImport.RunAsync(context, _run, [], CancellationToken.None);
-        _sync = new DirectorySync(context, _run) { Replaced = path => _replaced.Add(path.ToString()) };
-        await _sync.BeginAsync(CancellationToken.None);
-        _sync.Application = _supervisor = new ModelSupervisor(_files);
+        await DirectoryImport.RunAsync(_context, await _log.BeginRunAsync(), [], CancellationToken.None);
+        await BeginRunAsync();
     }
 
     public async ValueTask DisposeAsync()
@@ -127,7 +125,6 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         ModelInode file = Write(_files.Root, [1]);
         await CommitAsync();
 
-        _sync.Add(FileHint.Removing, 100, TreePath.Of("r/file"));
         _files.Rename(file, _files.Root, "app.db");
         Task<string?> barrier = _sync.WaitAsync(CancellationToken.None).AsTask();
         await _sync.WorkAsync(CancellationToken.None);
@@ -345,6 +342,16 @@ public sealed partial class DirectorySyncTests : IAsyncLifetime
         }
 
         await CommitKeepingAsync((a, "r/a"), (b, "r/b"));
+    }
+
+    // Ends the current run as a crash does, and begins the next one on the same files.
+    private async Task BeginRunAsync(SyncContext? context = null)
+    {
+        _sync?.Dispose();
+        _run = await _log.BeginRunAsync();
+        _sync = new DirectorySync(context ?? _context, _run) { Replaced = path => _replaced.Add(path.ToString()) };
+        Assert.Null(await _sync.BeginAsync(CancellationToken.None));
+        _sync.Application = _supervisor = new ModelSupervisor(_files);
     }
 
     // Checks after every log entry that the tree has each file at its old path or its present one.

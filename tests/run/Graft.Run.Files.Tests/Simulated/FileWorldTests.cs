@@ -8,11 +8,12 @@ namespace Graft.Run.Files.Tests.Simulated;
 public sealed class FileWorldTests
 {
     [Fact]
-    public async Task The_tree_is_always_a_past_state_and_no_unreplicated_file_is_lost()
+    public async Task The_tree_is_always_a_past_state_and_no_deleted_or_unreplicated_file_is_lost()
     {
         int seeds = TestTier.Size(3, 15, 1000);
         long commits = 0;
         long syncs = 0;
+        long trashed = 0;
         for (int seed = 1; seed <= seeds; seed++)
         {
             var world = new FileWorld((ulong)seed);
@@ -20,10 +21,12 @@ public sealed class FileWorldTests
             Assert.True(failure is null, $"seed {seed}\n{world.Options}\n{failure}");
             commits += world.Commits;
             syncs += world.Syncs;
+            trashed += world.Trashed;
         }
 
         Assert.True(commits > 20 * seeds, $"{commits} commits");
         Assert.True(syncs > seeds, $"{syncs} syncs");
+        Assert.True(trashed > 10 * seeds, $"{trashed} files in the trash");
     }
 
     [Theory]
@@ -35,6 +38,7 @@ public sealed class FileWorldTests
     [InlineData(76)]
     [InlineData(205)]
     [InlineData(1325)]
+    [InlineData(8793)]
     public Task A_seed_that_found_a_bug_passes(ulong seed) => new FileWorld(seed).RunAsync();
 
     [Fact]

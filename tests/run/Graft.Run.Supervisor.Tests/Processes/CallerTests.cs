@@ -94,79 +94,20 @@ public sealed class CallerTests : IDisposable
         Assert.Equal($"{Linux.NoSystemCall}", node.Ask("openat2(os.O_WRONLY | os.O_SYNC)"));
     }
 
-    [Fact]
-    public void The_node_knows_when_a_process_that_cannot_be_inspected_is_removing_a_name()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Only_a_node_of_release_0_6_learns_that_deletions_may_be_hidden_and_none_waits(bool isLegacy)
     {
+        _folder.IsLegacy = isLegacy;
         using NodeDouble node = StartHiddenInterpreter();
-
-        // Nothing but a request to stop shows the end of the last call.
-        (string Line, string Name, RemovalCalls Kind)[] cases =
-        [
-            ("os.unlink('a'); os.fsync(os.open('.', 0))", "a", RemovalCalls.Unlink),
-            ("os.rmdir('d')", "d", RemovalCalls.RemoveDirectory),
-            ("os.rename('b', '../b'); any(iter(int, 1))", "b", RemovalCalls.Rename),
-        ];
-        foreach ((string line, string name, RemovalCalls kind) in cases)
-        {
-            string path = Path.Join(_folder.Folder, "data", name);
-            node.HoldBarriers(true);
-            node.Type(line);
-            node.WaitFor(() => node.HeldBarriers > 0);
-            Assert.Equal((kind, true), (node.HiddenCalls, Path.Exists(path)));
-
-            node.HoldBarriers(false);
-            node.WaitFor(() => node.HiddenCalls == RemovalCalls.None);
-            Assert.False(Path.Exists(path));
-            node.WaitFor(() => node.HiddenAtBarriers.Any(static each => each.Kind == BarrierKind.Sync));
-        }
-
-        Assert.Equal(
-            [(BarrierKind.Sync, RemovalCalls.None)],
-            node.HiddenAtBarriers.Where(static each => each.Kind == BarrierKind.Sync)
-        );
-    }
-
-    [Fact]
-    public void Each_hidden_removal_that_the_node_refuses_waits_unannounced_for_one_round()
-    {
-        using NodeDouble node = StartHiddenInterpreter();
-        (BarrierKind, RemovalCalls)[] ofOneCall =
-        [
-            (BarrierKind.Hints, RemovalCalls.Unlink),
-            (BarrierKind.Writers, RemovalCalls.None),
-            (BarrierKind.Hints, RemovalCalls.Unlink),
-        ];
-        node.Ask("print(flush=True)");
-        node.HiddenAtBarriers.Clear();
-        node.IsRefusing = true;
-
-        string left = node.Ask("os.unlink('a'); os.unlink('b'); print(*os.listdir(), flush=True)");
-
-        Assert.Equal("d", left);
-        Assert.Equal([.. ofOneCall, .. ofOneCall], node.HiddenAtBarriers);
-    }
-
-    [Fact]
-    public void A_signal_cancels_a_waiting_hidden_removal_only_once_on_a_kernel_before_5_19()
-    {
-        // Like such a kernel, this filter fails seccomp(2) with EINVAL for SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV.
-        _folder.UseFilter("0x20, 0, 0, 0, 0x15, 0, 3, 317, 0x20, 0, 0, 24, 0x45, 0, 1, 32, 6, 0, 0, 0x50016");
-        using NodeDouble node = StartHiddenInterpreter();
-        string process = node.Ask("import signal; signal.signal(10, lambda *_: 0); print(os.getpid(), flush=True)");
         node.HoldBarriers(true);
-        node.Type("os.unlink('a')");
-        node.WaitFor(() => node.HeldBarriers == 1);
 
-        _folder.Type("sh", "-c", $"kill -USR1 {process}");
-        node.WaitFor(() => node.HeldBarriers == 2);
-        bool wasBlocking = IsBlockingSignals();
-        node.HoldBarriers(false);
+        string left = node.Ask("os.unlink('a'); os.rmdir('d'); os.rename('b', 'c'); print(*os.listdir(), flush=True)");
+        node.Type("exit()");
 
-        Assert.Equal("b d", node.Ask("print(*sorted(os.listdir()), flush=True)"));
-        Assert.Equal((true, false), (wasBlocking, IsBlockingSignals()));
-        node.WaitFor(() => node.HiddenCalls == RemovalCalls.None);
-
-        bool IsBlockingSignals() => !File.ReadLines($"/proc/{process}/status").Contains("SigBlk:\t0000000000000000");
+        Assert.Equal(("c", 0), (left, node.WaitForExit()));
+        Assert.Equal(isLegacy ? [(LegacyHints.RemovingHidden, "")] : [], node.Hints);
     }
 
     [Fact]

@@ -14,152 +14,35 @@ public sealed class HintTests : IDisposable
 
     public void Dispose() => _folder.Dispose();
 
-    [Fact]
-    public void Renames_and_deletions_are_reported_with_their_tree_paths_and_process()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Deletions_and_renames_are_announced_only_to_a_node_of_release_0_6(bool isLegacy)
     {
-        using NodeDouble node = _folder.Start(
-            "python3",
-            "-B",
-            "-c",
-            """
-            import ctypes, os, threading
-            def work():
-                os.mkdir("current/a")
-                with open("current/a/../a/new", "x") as file: os.fsync(file)
-                os.symlink("a/target", "current/dangling")
-                open("current/dangling", "a").close()
-                with open("current/a/table", "a+") as file: file.truncate(0)
-                open("current/skipped.log", "w").close()
-                directory = os.open("volume/site/a", os.O_RDONLY)
-                os.rename("new", "renamed", src_dir_fd=directory, dst_dir_fd=directory)
-                os.unlink("current/dangling")
-                os.mkdir("current/b")
-                for old, new in (b"../b", b"../a"), (b"../b", b"table"), (b"table", b"../b"):
-                    assert ctypes.CDLL(None).renameat2(directory, old, directory, new, 0) == -1
-                assert ctypes.CDLL(None).renameat2(directory, b"../b", directory, b"missing", 2) == -1
-                os.rmdir("current/b/")
-                assert ctypes.CDLL(None).remove(b"current/a") == -1
-                ctypes.CDLL(None).renameat2(directory, b"renamed", directory, b"table", 2)
-                os.truncate("current/a/table", 0)
-            threading.Thread(target=work).start()
-            print(os.getpid())
-            """
-        );
-
-        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
-
-        Assert.Equal(
-            [
-                "Removing site/a/new",
-                "RenamingFileTo site/a/renamed",
-                "Removing site/dangling",
-                "Removing site/b",
-                "RemovingDirectory site/b",
-                "Removing site/a/renamed",
-                "Removing site/a/table",
-                "Exchanging site/a/table",
-            ],
-            node.Hints.Select(static hint => $"{hint.Kind} {hint.Path}")
-        );
-        Assert.Equal(node.Output, $"{node.HintProcess}\n");
-        Assert.Empty(node.Found);
-    }
-
-    [Fact]
-    public void The_target_of_a_renamed_file_is_reported_if_it_stays_replicated()
-    {
-        using NodeDouble node = _folder.Start("sh", "-c", "cd current && echo > a && mv a b && mv b b.log");
-
-        Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
-
-        Assert.Equal(MessageHeader.Yes, node.HelloFlags);
-        Assert.Equal(
-            ["Removing site/a", "RenamingFileTo site/b", "Removing site/b", "MovingOut site/b"],
-            node.Hints.Select(static hint => $"{hint.Kind} {hint.Path}")
-        );
-    }
-
-    [Fact]
-    public void Renames_of_directories_and_deletions_through_a_bind_mount_are_reported()
-    {
+        _folder.IsLegacy = isLegacy;
         using NodeDouble node = _folder.Start(
             "python3",
             "-B",
             "-c",
             """
             import ctypes, os
-            libc = ctypes.CDLL(None)
-            for name in "alias", "current/a", "current/b", "current/c": os.mkdir(name)
-            os.symlink("x", "current/link")
-            # CLONE_NEWNS, MS_REC | MS_PRIVATE, and MS_BIND.
-            if libc.unshare(0x20000) or libc.mount(None, b"/", None, 0x44000, None): exit(77)
-            assert libc.mount(b"current", b"alias", None, 0x1000, None) == 0
-            os.unlink("alias/link")
-            os.rename("alias/a", "alias/b")
-            libc.renameat2(-100, b"current/b", -100, b"current/c", 2)
-            os.rename("current/c", "current/d")
-            os.rename("current/d", "current/d.log")
-            for name in "current/e", "current/f": os.symlink("x", name)
-            libc.renameat2(-100, b"current/e", -100, b"current/f", 2)
-            # An exchange between two mounts fails, whichever side is replicated.
-            for name in "outside", "current/g": os.mkdir(name)
-            assert libc.renameat2(-100, b"alias/g", -100, b"outside", 2) == -1
-            assert libc.renameat2(-100, b"outside", -100, b"alias/g", 2) == -1
-            os.rmdir("current/g")
-            """
-        );
-
-        int code = node.WaitForExit();
-
-        Assert.SkipWhen(code == 77, "Only root mounts file systems.");
-        Assert.Equal((0, ""), (code, node.Errors));
-        Assert.Equal(
-            [
-                "Removing site/link",
-                "Removing site/a",
-                "RenamingTo site/b",
-                "Removing site/b",
-                "Removing site/c",
-                "Exchanging site/c",
-                "Removing site/c",
-                "RenamingTo site/d",
-                "Removing site/d",
-                "MovingOut site/d",
-                "Removing site/e",
-                "Removing site/f",
-                "Exchanging site/f",
-                "Removing site/g",
-                "MovingOut site/g",
-                "RenameFailed site/g",
-                "Removing site/g",
-                "MovingOut site/g",
-                "RenameFailed site/g",
-                "Removing site/g",
-            ],
-            node.Hints.Where(static hint => hint.Kind != HintKind.RemovingDirectory)
-                .Select(static hint => $"{hint.Kind} {hint.Path}")
-        );
-    }
-
-    [Fact]
-    public void The_hint_of_a_deletion_has_the_inode_number()
-    {
-        using NodeDouble node = _folder.Start(
-            "python3",
-            "-B",
-            "-c",
-            """
-            import os
-            os.symlink("x", "current/a")
-            print(os.lstat("current/a").st_ino % 2**31)
-            os.unlink("current/a")
+            os.chdir("current"); os.mkdir("d")
+            for name in "a", "b": os.symlink("x", name)
+            os.rename("a", "d/a"); os.rename("d", "e")
+            assert ctypes.CDLL(None).renameat2(-100, b"b", -100, b"e/a", 2) == 0
+            os.rename("e/a", "a.log"); os.unlink("a.log"); os.rmdir("e")
+            print(os.lstat("b").st_ino % 2**31); os.unlink("b")
             """
         );
 
         Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
 
-        Assert.Equal((HintKind.Removing, "site/a"), node.Hints[^1]);
-        Assert.Equal(node.Output, $"{node.HintProcess}\n");
+        // The numbers are those of release 0.6.0, which also requires the flag.
+        Assert.Equal(
+            isLegacy ? "4 a, 14 d/a, 4 d, 11 d, 9 e, 4 b, 4 e/a, 10 e/a, 4 e/a, 15 e/a, 4 e, 11 e, 4 b" : "",
+            string.Join(", ", node.Hints.Select(static hint => $"{(int)hint.Kind} {hint.Path["site/".Length..]}"))
+        );
+        Assert.Equal((MessageHeader.Yes, isLegacy), (node.HelloFlags, node.Output == $"{node.HintProcess}\n"));
     }
 
     [Fact]
@@ -217,6 +100,7 @@ public sealed class HintTests : IDisposable
     public void No_hint_is_lost_while_the_node_is_not_reading()
     {
         _folder.PauseTimers();
+        _folder.IsLegacy = true;
         const int Count = 2500;
         using NodeDouble node = _folder.Start(
             "python3",

@@ -28,6 +28,7 @@ internal sealed class NodeDouble : IDisposable
     private List<ulong>? _heldBarriers;
     private bool _isHolding;
     private bool _isDelayingParts;
+    private readonly bool _isLegacy;
     private readonly ManualResetEventSlim _isReading = new(true);
 
     /// <param name="folder">The application's working directory, which contains the databases.</param>
@@ -42,6 +43,7 @@ internal sealed class NodeDouble : IDisposable
     /// <param name="rules">The version of the page group's rules.</param>
     /// <param name="isTracing">Whether the supervisor traces the application.</param>
     /// <param name="wrapper">A command that executes the supervisor's command line.</param>
+    /// <param name="isLegacy">Whether to send the leases of release 0.6.0.</param>
     internal NodeDouble(
         string folder,
         string[] databases,
@@ -52,9 +54,11 @@ internal sealed class NodeDouble : IDisposable
         string[]? options = null,
         int rules = 2,
         bool isTracing = true,
-        string[]? wrapper = null
+        string[]? wrapper = null,
+        bool isLegacy = false
     )
     {
+        _isLegacy = isLegacy;
         string path = Path.Join(folder, "node.sock");
         File.Delete(path);
         _listener.Bind(new UnixDomainSocketEndPoint(path));
@@ -119,11 +123,6 @@ internal sealed class NodeDouble : IDisposable
 
     /// <summary>The process of the latest hint.</summary>
     internal ulong HintProcess { get; private set; }
-
-    /// <summary>The kind of each barrier, and the hidden calls that were announced when it arrived.</summary>
-    internal ConcurrentQueue<(BarrierKind Kind, RemovalCalls Hidden)> HiddenAtBarriers { get; } = [];
-
-    internal RemovalCalls HiddenCalls { get; private set; }
 
     /// <summary>The number of commits that preceded the latest hint.</summary>
     internal int CommitsAtHint { get; private set; }
@@ -240,7 +239,11 @@ internal sealed class NodeDouble : IDisposable
     }
 
     internal void ExtendLease(TimeSpan time) =>
-        Send(NodeMessage.Lease, 0, (ulong)(Stopwatch.GetTimestamp() + (time.TotalSeconds * Stopwatch.Frequency)));
+        Send(
+            NodeMessage.Lease,
+            _isLegacy ? default : MessageHeader.Yes,
+            (ulong)(Stopwatch.GetTimestamp() + (time.TotalSeconds * Stopwatch.Frequency))
+        );
 
     /// <summary>Sends a line of input and returns the application's next line of output.</summary>
     internal string Ask(string line)
@@ -364,11 +367,6 @@ internal sealed class NodeDouble : IDisposable
             lock (_lock)
             {
                 Barriers += message.Kind == (byte)SupervisorMessage.Barrier ? 1 : 0;
-                if (message.Kind == (byte)SupervisorMessage.Barrier)
-                {
-                    HiddenAtBarriers.Enqueue(((BarrierKind)message.Flags, HiddenCalls));
-                }
-
                 Take(message, body);
             }
         }
@@ -388,9 +386,6 @@ internal sealed class NodeDouble : IDisposable
                     ?? _copies.GetValueOrDefault(name)
                     ?? (_copies[name] = new DatabaseCopy());
                 _byPosition[message.Database].PageSize = database.PageSize;
-                break;
-            case SupervisorMessage.Hint when (HintKind)message.Flags == HintKind.RemovingHidden:
-                HiddenCalls = (RemovalCalls)message.Number;
                 break;
             case SupervisorMessage.Hint:
                 (HintProcess, CommitsAtHint) = (message.Number, Commits);

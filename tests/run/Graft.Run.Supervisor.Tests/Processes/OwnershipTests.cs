@@ -312,15 +312,15 @@ public sealed class OwnershipTests : IDisposable
             import os, sqlite3
             c = sqlite3.connect("data/7.db")
             c.executescript("pragma locking_mode={lockingMode}; select * from t")
-            os.symlink("x", "data/used")
-            os.unlink("data/used")
+            open("data/file", "w").close()
+            os.link("data/file", "data/used")
             os._exit(0)
             """
         );
 
         Assert.Equal((0, ""), (node.WaitForExit(), node.Errors));
 
-        Assert.Equal(((HintKind.Removing, "data/used"), 1, 1), (node.Hints[^1], node.CommitsAtHint, node.Commits));
+        Assert.Equal(((HintKind.Linked, "data/used"), 1, 1), (node.Hints[^1], node.CommitsAtHint, node.Commits));
         Assert.Equal("[(1,)]", _folder.QueryCopy("select * from t", "data/7.db"));
     }
 

@@ -50,6 +50,9 @@ internal sealed class ProgramFolder : IDisposable
     /// <summary>More arguments for the supervisor.</summary>
     internal string[] Options { get; set; } = [];
 
+    /// <summary>Whether the node is of release 0.6.0, which needs hints about deletions.</summary>
+    internal bool IsLegacy { get; set; }
+
     internal int Rules { get; set; } = 2;
 
     internal bool IsTracing { get; set; } = true;
@@ -110,7 +113,19 @@ internal sealed class ProgramFolder : IDisposable
             }
         }
 
-        return new NodeDouble(Folder, databases, _copies, command, Lease, User, Options, Rules, IsTracing, Wrapper);
+        return new NodeDouble(
+            Folder,
+            databases,
+            _copies,
+            command,
+            Lease,
+            User,
+            Options,
+            Rules,
+            IsTracing,
+            Wrapper,
+            IsLegacy
+        );
     }
 
     /// <summary>Runs SQL on the replicated copy of a database, and returns the last statement's rows.</summary>

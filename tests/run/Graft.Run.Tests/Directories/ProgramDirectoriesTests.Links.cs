@@ -227,7 +227,6 @@ public sealed partial class ProgramDirectoriesTests
         Array.ForEach(changed.Split(' '), name => _first.Write(name, SqliteHeader + contents));
         if (contents is null)
         {
-            _first.Hint(FileHint.Removing, changed);
             File.Delete(_first[changed]);
         }
 

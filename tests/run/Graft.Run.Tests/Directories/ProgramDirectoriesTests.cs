@@ -137,70 +137,6 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task All_deletions_precede_a_commit_and_a_wipe_undoes_those_from_outside()
-    {
-        _first.Write("session", "1");
-        _first.Write("other", "2");
-        _first.Write("moved/file", "3");
-        await _first.StartAsync();
-
-        _first.Hint(FileHint.Removing, "session");
-        File.Delete(_first["session"]);
-        File.Delete(_first["other"]);
-        Directory.Move(_first["moved"], Path.Join(_first.Home, "moved"));
-        await _first.CommitAsync();
-        (string? session, string? other) = (ReadTree("session"), ReadTree("other"));
-        Task stopping = _first.StopAsync();
-        Directory.Delete(_first.Root.Path);
-        await stopping;
-
-        Assert.Equal((null, null, null), (session, other, ReadTree("session")));
-        Assert.Equal(("2", "3"), (ReadTree("other"), ReadTree("moved/file")));
-        string report = Path.Join(_first.Home, "restored-files.txt");
-        Assert.Contains(report, _first.Directories.Describe().Notes, StringComparison.Ordinal);
-        Assert.Contains("  data/other", await File.ReadAllLinesAsync(report, TestContext.Current.CancellationToken));
-        File.Delete(report);
-        Assert.Empty(_first.Directories.Describe().Notes);
-    }
-
-    [Fact]
-    public async Task A_failover_during_a_wipe_restores_the_files_before_the_next_run_and_reports_that()
-    {
-        await InterruptWipeAsync();
-        _log.Applying = static command =>
-            _ = TreeBatchReader.IsBatch(command.Span)
-                ? throw new RejectedException(RejectReason.NotLeader, "Deposed.")
-                : 0;
-        await Assert.ThrowsAsync<IOException>(() => _first.StartAsync());
-        Assert.Empty(Directory.GetFiles(_first.Home, "restored-files.*"));
-        _log.Applying = null;
-
-        await _second.StartAsync();
-
-        Assert.Equal((true, false), (File.Exists(_second["album/photo"]), File.Exists(_second["own"])));
-        Assert.True(_second.Directories.Restorations.Exists);
-        Assert.False(_log.Machine.Tree.TryFind(TreePath.Trash, out _));
-    }
-
-    [Fact]
-    public async Task A_backup_during_a_wipe_is_complete_and_a_restored_backup_gets_nothing_from_the_trash()
-    {
-        await InterruptWipeAsync();
-        TreeItem[] items = [.. TreeItem.List(_log.Machine.Tree, default)];
-        Assert.Equal(["data", "data/album", "data/album/photo"], items.Select(static item => item.Path.ToString()));
-        Assert.Equal(1, items[2].Size);
-
-        await new TreeRestore(await _log.BeginRunAsync(), _log.Machine, CancellationToken.None).ReplaceRootsAsync(
-            items[..1],
-            items[..1].ToDictionary(static item => item.Path, static item => item.Kind)
-        );
-        await _second.StartAsync();
-
-        Assert.Null(ReadTree("album/photo"));
-        Assert.False(_second.Directories.Restorations.Exists);
-    }
-
-    [Fact]
     public async Task Excluded_files_are_neither_replicated_nor_changed()
     {
         _first.Write("app.log", "first");
@@ -235,7 +171,6 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
 
         await _second.StartAsync();
         _second.Write("same", "newer");
-        _second.Hint(FileHint.Removing, "deleted");
         File.Delete(_second["deleted"]);
         await _second.StopAsync();
         await _first.StartAsync();
@@ -600,18 +535,5 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
         PageCommit commit = (run ?? _first.Run).Begin(database, 1, Transaction.PageSize, 1);
         byte[] page = Transaction.DrawFirstPage(new SeededRandom(1), 1);
         Assert.Equal(PageOutcome.Done, await commit.SendAsync((uint[])[1], page, isLast: true));
-    }
-
-    private async Task InterruptWipeAsync()
-    {
-        _first.Write("album/photo", "1");
-        _first.Write("own", "2");
-        await _first.StartAsync();
-        Directory.Delete(_first["album"], recursive: true);
-        _first.Hint(FileHint.Removing, "own");
-        File.Delete(_first["own"]);
-        await _first.CommitAsync();
-        await _first.Directories.EndRunAsync(mayFlush: false);
-        Assert.Null(ReadTree("album/photo"));
     }
 }

@@ -250,7 +250,7 @@ public sealed class OtherMachineTests : IAsyncLifetime
         _place!.FindBarrier = () => barrier;
         _callers[0].Place.FindBarrier = proxyHasFiles ? () => isLocal ? barrier : null : null;
         var node = new NodeId(4711);
-        using var meter = new ProgramMeter(node, static () => new NodeVitals(), static () => false);
+        using var meter = new ProgramMeter(node, static () => new NodeVitals(), static () => null);
         using var metrics = new MetricsPage(node);
         _place.ResponseEnded = _callers[0].Place.ResponseEnded = meter.RecordResponse;
         _callers[0].Elect(isLocal ? TestPlace.Here : TestPlace.There);

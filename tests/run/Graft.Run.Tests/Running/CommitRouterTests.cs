@@ -229,8 +229,6 @@ public sealed class CommitRouterTests : IAsyncLifetime, ICommitObserver, IFileBa
 
     void IFileHints.AddSynced(ulong inode) => _hints.Add(FileHint.Synced);
 
-    bool IFileHints.IsScanPending() => false;
-
     void IRunControl.Foreign(string path, string reason) => _events.Add($"foreign {path}: {reason}");
 
     void IRunControl.Fail(string reason) => _events.Add($"failed: {reason}");

@@ -24,6 +24,10 @@ public sealed class ExecSituationTests
     [InlineData("Starting", 3, "running", "Wait", "Wait")]
     [InlineData("Starting", 3, "running overdue", "Here", "Refuse")]
     [InlineData("Standby", 3, "", "Wait", "Wait")]
+    // Only a run without the application's unreplicated changes can free space.
+    [InlineData("Up", 0, "running full", "Maintenance", "Skip")]
+    [InlineData("Up", 0, "running full quiet", "Here", "Skip")]
+    [InlineData("Maintenance", 0, "running full", "Here", "Refuse")]
     // Skipping claims that the leader runs the command.
     [InlineData("Standby", 0, "silent", "Wait", "Refuse")]
     [InlineData("Standby", 3, "quiet silent", "Wait", "Refuse")]
@@ -42,7 +46,8 @@ public sealed class ExecSituationTests
             IsUnattended = facts.Contains("quiet", StringComparison.Ordinal),
         };
 
-        Assert.Equal(onLeader, situation.Route.ToString());
+        bool isFull = facts.Contains("full", StringComparison.Ordinal);
+        Assert.Equal(onLeader, (situation with { IsDiskFull = isFull }).Route.ToString());
         bool isSilent = facts.Contains("silent", StringComparison.Ordinal);
         Assert.Equal(onStandby, (situation with { IsLeader = false, IsLeaderSilent = isSilent }).Route.ToString());
     }

@@ -13,9 +13,11 @@ import { to } from '../core/router.js';
  *   last_failure: string | null, last_failure_seconds_ago: number | null, pending_bytes: number | null,
  *   file_problem: string | null, notes: string[] }} Machine
  * @typedef {{ name: string, bytes: number | null }} Database
+ * @typedef {{ files: number, bytes: number, reach_seconds: number | null, retention_seconds: number,
+ *   awaits_restore: boolean }} Trash
  * @typedef {{ name: string, leader: string | null, nodes: Machine[], databases?: Database[],
  *   default_database?: string | null, directories?: string[], entries?: number, bytes?: number,
- *   restoring?: boolean }} Application
+ *   restoring?: boolean, trash?: Trash }} Application
  */
 
 /** @type {Record<string, string>} */
@@ -37,11 +39,15 @@ const nameOf = machine => machine.name ?? machine.address ?? machine.id;
  * @param {Application} application
  * @returns {['error' | 'warning' | 'ok', string]}
  */
-export function summary({ name, nodes, restoring }) {
+export function summary({ name, nodes, restoring, trash }) {
   /** @param {string} state */
   const find = state => nodes.find(machine => machine.state === state);
   const [up, maintenance, starting, failing] = ['up', 'maintenance', 'starting', 'failing'].map(find);
   const waiting = find('waiting');
+  if (trash?.awaits_restore && !maintenance) {
+    return ['error', `${name} is stopped, because files were deleted from outside. Run graft restore --deleted.`];
+  }
+
   return up
     ? ['ok', `${name} is running on ${nameOf(up)}.`]
     : maintenance
@@ -55,6 +61,15 @@ export function summary({ name, nodes, restoring }) {
             : waiting
               ? ['error', `${name} can't start yet on ${nameOf(waiting)}. The reason is below.`]
               : ['error', `${name} is not running on any reachable machine.`];
+}
+
+/**
+ * Describes the deleted files that the cluster keeps.
+ * @param {Trash} trash
+ */
+export function describeTrash({ files, bytes, reach_seconds: reach, retention_seconds: retention }) {
+  const contents = files > 0 ? `${plural(files, 'file')}, ${size(bytes)}, reaches back ${span(reach ?? 0)}` : 'empty';
+  return `${contents} (${retention > 0 ? `kept for up to ${span(retention)}` : 'turned off'})`;
 }
 
 /** @type {import('../core/page.js').Create} */
@@ -182,6 +197,7 @@ function data(all, databases) {
       h('dd', all.directories?.length ? all.directories.join(', ') : 'none'),
       h('dt', 'Total'),
       h('dd', `${plural(all.entries ?? 0, 'entry', 'entries')}, ${size(all.bytes)}`),
+      all.trash && [h('dt', 'Trash'), h('dd', describeTrash(all.trash))],
     ),
     table({
       label: 'Databases',

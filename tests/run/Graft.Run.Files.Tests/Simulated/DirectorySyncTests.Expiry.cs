@@ -1,0 +1,266 @@
+using Graft.Swarm;
+using Graft.Testing;
+
+namespace Graft.Run.Files.Tests.Simulated;
+
+// The bounds of the trash, and deletions on a full cluster.
+public sealed partial class DirectorySyncTests
+{
+    [Fact]
+    public async Task Each_deletion_expires_by_its_own_age()
+    {
+        ModelInode[] files = [Write(_files.Root, [1], "a"), Write(_files.Root, [1], "b")];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files[0]);
+        await PassTimeAsync(23 * Hour);
+        await DeleteSlowlyAsync(files[1]);
+        Assert.Equal(["r/a", "r/b"], ListTrash());
+
+        await PassTimeAsync(1.1 * Hour);
+        Assert.Equal(["r/b"], ListTrash());
+        await PassTimeAsync(23 * Hour);
+
+        Assert.Equal((default, 1), (Tree.TrashSize, Tree.EntryCount));
+        Assert.Empty(_warnings);
+    }
+
+    [Fact]
+    public async Task A_retention_of_zero_empties_the_trash_and_keeps_nothing()
+    {
+        (ModelInode a, ModelInode b) = (Write(_files.Root, [1], "a"), Write(_files.Root, [1], "b"));
+        await CommitAsync();
+        _files.Delete(a);
+        await CommitAsync();
+
+        await BeginRunAsync(_context with { Trash = _context.Trash with { Retention = TimeSpan.Zero } });
+        Assert.Equal(default, Tree.TrashSize);
+        _log.Applied = () => Assert.Equal(default, Tree.TrashSize);
+        await DeleteSlowlyAsync(b);
+
+        Assert.Empty(ListTree());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Short_lived_files_stay_within_the_bound(bool limitsBytes)
+    {
+        const int Live = 20;
+        (int count, int extra) = limitsBytes ? (2000, 200) : TestTier.Size((2000, 200), (100_000, 10_000));
+        TrashPolicy policy = limitsBytes
+            ? _context.Trash with
+            {
+                ExtraBytes = extra,
+            }
+            : _context.Trash with
+            {
+                ExtraEntries = extra,
+            };
+        await BeginRunAsync(_context with { Trash = policy, Limits = new() });
+        ModelInode directory = AddDirectory("sessions");
+        for (int first = 0; first < count; first += Live)
+        {
+            ModelInode[] files = [.. Enumerable.Range(first, Live).Select(n => Write(directory, [1], $"{n}"))];
+            await CommitAsync();
+            Array.ForEach(files, _files.Delete);
+            await CommitAsync();
+            _clock.Advance(TimeSpan.FromMilliseconds(300));
+
+            Assert.InRange(limitsBytes ? Tree.TrashSize.Bytes : Tree.TrashSize.Entries, 1, extra + Live + 2);
+        }
+
+        int[] kept = [.. ListTrash().Select(static path => int.Parse(path.Split('/')[^1], provider: null)).Order()];
+        Assert.InRange(kept.Length, extra / 2, extra + Live);
+        Assert.Equal(Enumerable.Range(count - kept.Length, kept.Length), kept);
+        Assert.Contains("size limit", Assert.Single(_warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_deletion_that_exceeds_the_extra_size_survives_a_failover()
+    {
+        SyncContext small = _context with { Trash = _context.Trash with { ExtraEntries = 30, ExtraBytes = 30 } };
+        await BeginRunAsync(small);
+        ModelInode directory = AddDirectory("uploads");
+        ModelInode[] files = [.. Enumerable.Range(0, 200).Select(n => Write(directory, [1], $"{n}"))];
+        await CommitAsync();
+        foreach (ModelInode[] part in files.Chunk(50))
+        {
+            Array.ForEach(part, _files.Delete);
+            await CommitAsync();
+            _clock.Advance(Hour);
+        }
+
+        await BeginRunAsync(small);
+        await PassTimeAsync(Hour);
+
+        Assert.Equal(files.Length, ListTrash().Length);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_write_that_lacks_space_expires_the_oldest_deletions_and_succeeds(bool isTransaction)
+    {
+        await BeginRunAsync(_context with { Trash = _context.Trash with { ExtraBytes = 1 << 20 } });
+        ModelInode[] files = [.. "abc".Select(name => WriteLarge(_files.Root, $"{name}"))];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files);
+        FillDisk(Tree.TotalBytes);
+
+        _ = isTransaction ? await AddDatabaseAsync("new") : WriteLarge(_files.Root, "new");
+        await CommitAsync();
+
+        Assert.Equal(["r/new"], ListTree());
+        Assert.Equal(["r/b", "r/c"], ListTrash());
+        Assert.Contains("needs the space", Assert.Single(_warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0, "r/a r/b r/c")]
+    [InlineData(340, "r/a r/b r/c")]
+    [InlineData(320, "r/b r/c")]
+    [InlineData(200, "r/c")]
+    public async Task The_trash_leaves_a_tenth_of_the_capacity_free(long capacity, string expected)
+    {
+        await BeginRunAsync(_context with { Trash = _context.Trash with { FindCapacity = () => capacity } });
+        ModelInode[] files = [.. "abc".Select(name => Write(_files.Root, new byte[100], $"{name}"))];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files);
+
+        await _sync.KeepHeadroomAsync();
+
+        Assert.Equal(expected, string.Join(' ', ListTrash()));
+    }
+
+    [Fact]
+    public async Task The_trash_gets_half_of_the_capacity_that_the_roots_leave()
+    {
+        await BeginRunAsync(_context with { Trash = _context.Trash with { FindCapacity = static () => 1100 } });
+
+        for (int i = 0; i < 10; i++)
+        {
+            ModelInode file = Write(_files.Root, new byte[100]);
+            await CommitAsync();
+            await DeleteSlowlyAsync(file);
+            await _sync.KeepHeadroomAsync();
+        }
+
+        Assert.Equal(600, Tree.TrashSize.Bytes);
+    }
+
+    [Fact]
+    public async Task A_commit_that_lacks_space_expires_the_trash_without_a_round()
+    {
+        ModelInode database = await AddDatabaseAsync("app.db");
+        ModelInode file = Write(_files.Root, [1]);
+        await CommitAsync();
+        await DeleteSlowlyAsync(file);
+        FillDisk(Tree.TotalBytes);
+
+        PageOutcome outcome = await _run.Begin(database.Path, 2, Transaction.PageSize, 1)
+            .SendAsync((uint[])[1], database.Data, isLast: true);
+
+        Assert.Equal((PageOutcome.Done, 0), (outcome, Tree.TrashSize.Files));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(120)]
+    public async Task A_full_cluster_accepts_deletions_and_then_the_file_that_they_make_room_for(int count)
+    {
+        ModelInode[] files = [.. Enumerable.Range(0, count).Select(n => Write(_files.Root, [1], $"{n}".PadLeft(250)))];
+        await CommitAsync();
+        FillDisk(Tree.TotalBytes);
+
+        Array.ForEach(files, _files.Delete);
+        await CommitAsync();
+        Assert.Equal((0, count), (ListTree().Length, ListTrash().Length));
+        Write(_files.Root, [2]);
+        await CommitAsync();
+
+        Assert.Equal(["r/file"], ListTree());
+    }
+
+    [Theory]
+    [InlineData(100, "r/new")]
+    [InlineData(4 * Small, "r/old")]
+    public async Task A_full_cluster_accepts_a_deletion_only_together_with_the_earlier_changes(
+        int size,
+        string expected
+    )
+    {
+        ModelInode old = WriteLarge(_files.Root, "old");
+        await CommitAsync();
+        FillDisk();
+
+        Write(_files.Root, [.. Enumerable.Repeat((byte)1, size)], "new");
+        _files.Delete(old);
+        string? failure = await TryCommitAsync();
+
+        Assert.Equal([expected], ListTree());
+        Assert.Equal(expected == "r/old", _sync.IsDiskFull);
+        Assert.Equal(_sync.IsDiskFull, failure?.Contains("graft exec", StringComparison.Ordinal) == true);
+    }
+
+    [Fact]
+    public async Task The_trash_gives_way_at_the_limit_on_entries()
+    {
+        ModelInode[] files = [.. Enumerable.Range(0, EntriesMax - 20).Select(n => Write(_files.Root, [], $"{n}"))];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files[..3]);
+
+        while (ListTrash().Length == 3)
+        {
+            Write(_files.Root, [], $"new{Tree.EntryCount}");
+            await CommitAsync();
+        }
+
+        Assert.Equal(["r/1", "r/2"], ListTrash());
+        Assert.InRange(Tree.EntryCount, EntriesMax - 3, EntriesMax);
+    }
+
+    [Fact]
+    public async Task A_tree_without_room_for_the_trash_accepts_deletions_and_logs_them()
+    {
+        ModelInode[] files = [.. Enumerable.Range(1, EntriesMax - 1).Select(n => Write(_files.Root, [], $"{n}"))];
+        await CommitAsync();
+
+        await DeleteSlowlyAsync(files[0]);
+
+        Assert.Equal(EntriesMax - 1, Tree.EntryCount);
+        Assert.Contains("r/1 can't be undone", Assert.Single(_warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Deleted_databases_never_use_up_the_limit_on_databases()
+    {
+        const int DatabasesMax = 20;
+        await BeginRunAsync(_context with { Limits = new() { DatabasesMax = DatabasesMax } });
+        ModelInode file = Write(_files.Root, [1]);
+        await CommitAsync();
+        await DeleteSlowlyAsync(file);
+
+        for (int i = 0; i < 2 * DatabasesMax; i++)
+        {
+            await DeleteDatabaseAsync(await AddDatabaseAsync($"{i}.db"));
+            _clock.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(["r/file", "r/36.db", "r/37.db", "r/38.db", "r/39.db"], ListTrash());
+    }
+
+    // Lists the former paths of the deleted files, oldest first.
+    private string[] ListTrash() =>
+        [
+            .. from folder in TrashFolder.List(Tree)
+            from each in _log.ListTree(folder.Path)
+            where each.Entry.Kind != TreeEntryKind.Directory
+            select each.Path[(folder.Path.Bytes.Length + 1)..],
+        ];
+
+    private async Task PassTimeAsync(TimeSpan time)
+    {
+        _clock.Advance(time);
+        await (_sync.Poll() ? _sync.WorkAsync(CancellationToken.None) : Task.CompletedTask);
+    }
+}
