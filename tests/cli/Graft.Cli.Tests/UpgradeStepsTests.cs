@@ -42,6 +42,8 @@ public sealed class UpgradeStepsTests
             ),
             "uses /srv/jobs.db without"
         ),
+        ["Decide how long deleted files are kept"] = (Of(Server with { ProgramRoots = "+media" }), "replicates files"),
+        ["Unmodified applications"] = (Of(Server with { Program = "running" }), "runs an application"),
         ["HTTP and gRPC clients"] = (Of(Server) with { Routes = ["/db/query"] }, "used /db/query"),
         ["Choose optimistic transactions"] = (Of(Server) with { Routes = ["/api/v1/transactions"] }, "transactions"),
         ["Python driver"] = (Of(Server) with { Routes = ["/v3-graft/pipeline"] }, "/v3-graft"),

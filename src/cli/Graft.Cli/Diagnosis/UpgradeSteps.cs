@@ -99,6 +99,22 @@ internal static class UpgradeSteps
                     : null
         ),
         new(
+            "Decide how long deleted files are kept",
+            "upgraded nodes keep every deleted file for a day, and restore it only on request. If the application "
+                + "deletes data for privacy, start them with --keep-deleted 0",
+            static seen =>
+                seen.Older.Any(static each => each.Vitals.ProgramRoots.Length > 0)
+                    ? "the cluster replicates files"
+                    : null
+        ),
+        new(
+            "Unmodified applications",
+            "on an upgraded standby, graft exec fails without -q, and a text file replaces each database. Check your "
+                + "cron jobs",
+            static seen =>
+                seen.Older.Any(static each => each.Vitals.Program.Length > 0) ? "the cluster runs an application" : null
+        ),
+        new(
             "HTTP and gRPC clients",
             "the defaults for errors, query options, values and reads have changed. Test those clients",
             static seen => Using(seen, "/db/execute", "/db/query", "/db/request", "/graft.v1.")
@@ -110,7 +126,7 @@ internal static class UpgradeSteps
         ),
         new(
             "Python driver",
-            "the new driver starts with foreign keys off, unless its URL has foreign_keys=on",
+            "the new driver needs upgraded nodes, and starts with foreign keys off unless its URL has foreign_keys=on",
             static seen => Using(seen, "/v3-graft")
         ),
         new(
