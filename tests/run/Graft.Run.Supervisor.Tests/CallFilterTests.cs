@@ -39,7 +39,7 @@ public sealed class CallFilterTests
     {
         Prerequisite.RequireLinuxX64();
         var filter = new CallFilter(spawnPath: 1, tracks, isTraced);
-        ulong[] lengths = [28, 32, 512, 1024, 2048, 4096, 8192, 16384, 32768, 65536];
+        ulong[] lengths = [24, 28, 32, 512, 1024, 2048, 4096, 8192, 16384, 32768, 65536];
         SystemCall[] writes = [SystemCall.Write, SystemCall.WriteAt];
         SystemCall[] others = [SystemCall.WriteVectorAt, SystemCall.WriteVectorAt2, SystemCall.FileTruncate];
 
@@ -49,8 +49,8 @@ public sealed class CallFilterTests
             Assert.All(others, call => Assert.True(Notifies(call, descriptor, 1)));
             Assert.False(Notifies(SystemCall.Close, descriptor, 0));
         });
-        Assert.All<ulong>([1, 4, 24], length => Assert.False(Notifies(SystemCall.WriteAt, 3, length)));
-        Assert.All<ulong>([8, 24, 256, 4097, 131072], length => Assert.False(Notifies(SystemCall.Write, 3, length)));
+        Assert.All<ulong>([1, 4], length => Assert.False(Notifies(SystemCall.WriteAt, 3, length)));
+        Assert.All<ulong>([8, 16, 256, 4097, 131072], length => Assert.False(Notifies(SystemCall.Write, 3, length)));
 
         bool Notifies(SystemCall call, ulong descriptor, ulong length) =>
             filter.Notifies(

@@ -10,7 +10,7 @@ namespace Graft.Run.Supervisor;
 /// correct, so a page is marked stale whenever there is doubt.
 /// </para>
 /// <para>
-/// A WAL commit is replicated before the application writes the commit's last page. If the writer dies in between,
+/// A WAL commit is replicated before the write that completes its last frame. If the writer dies in between,
 /// other SQLite processes continue without that commit. Until its fate is known, the commit is called <i>open</i>.
 /// </para>
 /// </remarks>
@@ -22,7 +22,7 @@ internal sealed class CommitLedger
     private ulong _openSalt;
     private ulong _openChecksum;
 
-    // Whether another transaction has written a frame since the open commit.
+    // Whether another transaction has overwritten a page of the open commit.
     private bool _isOpenFollowed;
 
     /// <summary>The page size of the copy, or 0 if there is no copy.</summary>
@@ -112,23 +112,27 @@ internal sealed class CommitLedger
         Stale.Clear();
     }
 
-    /// <summary>Records that the copy also includes a transaction whose last page is about to be written.</summary>
+    /// <summary>Records that the copy also includes a transaction whose last frame is about to be completed.</summary>
     internal void Open(ulong salt, uint frame, in FrameHeader header, ulong checksum, PageBitmap pages)
     {
         (_openSalt, _openFrame, _openHeader, _openChecksum, _isOpenFollowed) = (salt, frame, header, checksum, false);
         _openPages.Add(pages);
     }
 
-    /// <summary>Records that the application wrote a frame that is not the last of its transaction.</summary>
+    /// <summary>Records that the application overwrote a page of the open commit or of an earlier one.</summary>
     internal void OnFrameWritten() => _isOpenFollowed = true;
 
     /// <summary>
     /// Returns whether a write repeats the open commit's last page. Before Linux 5.19, a signal interrupts the
-    /// suspended system call, and the application retries the call. If another frame was written since, the write
+    /// suspended system call, and the application retries the call. If a page was overwritten since, the write
     /// belongs to a different transaction that ends with an identical frame header.
     /// </summary>
     internal bool IsRepeated(uint frame, in FrameHeader header) =>
         HasOpenCommit && !_isOpenFollowed && frame == _openFrame && header == _openHeader;
+
+    /// <summary>Returns whether a header supplies the checksum that the open commit's last frame lacked.</summary>
+    internal bool AddsChecksum(uint frame, in FrameHeader header) =>
+        IsRepeated(frame, header with { Salt = 0, Checksum = 0 });
 
     /// <summary>Returns whether a frame directly follows the open commit, with the same page and size.</summary>
     internal bool MayBePadding(uint frame, in FrameHeader header) =>

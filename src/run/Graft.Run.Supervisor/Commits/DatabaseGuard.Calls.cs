@@ -302,52 +302,84 @@ internal sealed partial class DatabaseGuard
         (long before, long start) = Math.DivRem(call.Offset - WalReader.HeaderSize, frameSize);
         bool isInFrame =
             _wal.PageSize > 0 && start >= 0 && before is >= 0 and < int.MaxValue && start + call.Length <= frameSize;
-        if (isInFrame && start + call.Length <= FrameHeader.Size)
+        if (!isInFrame || (start < FrameHeader.Size && start + call.Length > FrameHeader.Size))
         {
-            _calls.Continue(call);
+            RefuseWalWrite(call);
             return true;
         }
 
-        uint frame = isInFrame ? (uint)before + 1 : 0;
-        FrameHeader header = isInFrame && start >= FrameHeader.Size ? _wal.ReadHeader(frame) : default;
-        if (header.Page != 0 && header.Commit != 0)
+        _frame = _frame.Length == frameSize ? _frame : new byte[frameSize];
+        return TryHandleFrameWrite(call, (uint)before + 1, (int)start);
+    }
+
+    // SQLite writes a frame's header first, but from 3.55 on usually its page (walWriteOneFrame in wal.c). Meanwhile
+    // the other part can be an earlier transaction's, so only the checksum shows which write completes a commit.
+    private bool TryHandleFrameWrite(in HeldCall call, uint frame, int start)
+    {
+        bool isHeader = start < FrameHeader.Size;
+        bool isWholePage = call.Length == _wal.PageSize;
+        Span<byte> written = _frame.AsSpan(start, (int)call.Length);
+        _files.Read(FileRole.Wal, _wal.OffsetOf(frame), _frame.AsSpan(0, FrameHeader.Size));
+        if (isHeader && !_calls.TryRead(call, written))
         {
-            return TryHandleCommitFrame(call, frame, header, (int)start - FrameHeader.Size);
+            _reports.Fail(call);
+            return true;
         }
 
-        if (header.Page != 0 && call.Length == _wal.PageSize)
-        {
-            _ledger.OnFrameWritten();
-            _calls.Continue(call);
-        }
-        else
+        FrameHeader header = FrameHeader.Read(_frame);
+        _lastHeader = isHeader ? (call.Process, frame) : _lastHeader;
+        if (!isHeader && !isWholePage && !_ledger.MayBePadding(frame, header) && !_ledger.IsRepeated(frame, header))
         {
             RefuseWalWrite(call);
+            return true;
         }
 
+        if (header.Page != 0 && header.Commit != 0 && !(isHeader && _ledger.AddsChecksum(frame, header)))
+        {
+            if (!isWholePage)
+            {
+                _wal.ReadPage(frame, _frame.AsSpan(FrameHeader.Size));
+            }
+
+            if (!isHeader && !_calls.TryRead(call, written))
+            {
+                _reports.Fail(call);
+                return true;
+            }
+
+            // A checksum of 0 is supplied later, but after a rollback to a savepoint, older releases may never do so.
+            bool isComplete =
+                header.Checksum == 0
+                    ? isWholePage && _lastHeader == (call.Process, frame)
+                    : _wal.HasValidChecksum(frame, _frame)
+                        && (
+                            start + call.Length == _frame.Length
+                            || _files.Length(FileRole.Wal) >= _wal.OffsetOf(frame + 1)
+                        );
+            if (isComplete)
+            {
+                return TryHandleCommitFrame(call, frame, header);
+            }
+        }
+
+        if (isWholePage && frame <= _ledger.LastFrame)
+        {
+            _ledger.OnFrameWritten();
+        }
+
+        _calls.Continue(call);
         return true;
     }
 
     private void RefuseWalWrite(in HeldCall call) =>
         _reports.Refuse(call, "write something other than a single header or page to the WAL of");
 
-    private bool TryHandleCommitFrame(in HeldCall call, uint frame, in FrameHeader header, int start)
+    private bool TryHandleCommitFrame(in HeldCall call, uint frame, in FrameHeader header)
     {
-        if (!TryReadBytes(call, out Span<byte> bytes))
-        {
-            _reports.Fail(call);
-            return true;
-        }
-
-        if ((_ledger.IsRepeated(frame, header) && IsStillOpen()) || TryAddPadding(frame, header, start, bytes))
+        ReadOnlySpan<byte> bytes = _frame.AsSpan(FrameHeader.Size);
+        if ((_ledger.IsRepeated(frame, header) && IsStillOpen()) || TryAddPadding(frame, header, bytes))
         {
             _calls.Continue(call);
-            return true;
-        }
-
-        if (bytes.Length != _wal.PageSize)
-        {
-            RefuseWalWrite(call);
             return true;
         }
 
@@ -364,6 +396,7 @@ internal sealed partial class DatabaseGuard
 
         // If the writer has exited, the next one may have overwritten the frames' headers.
         WalState before = _wal.ReadTransaction(frame, _pages.Transaction);
+        _pages.Transaction[^1] = header.Page;
         ulong checksum = header.Checksum != 0 ? header.Checksum : _wal.ComputeChecksum(before, frame, bytes);
         if (!_calls.IsHeld(call))
         {
@@ -396,15 +429,15 @@ internal sealed partial class DatabaseGuard
     // Some SQLite builds pad a commit to a sector boundary by repeating its last frame, and split the write at that
     // boundary (walWriteToLog in wal.c). Under exclusive locking a new transaction can look the same, but changes
     // nothing either.
-    private bool TryAddPadding(uint frame, in FrameHeader header, int start, ReadOnlySpan<byte> bytes)
+    private bool TryAddPadding(uint frame, in FrameHeader header, ReadOnlySpan<byte> bytes)
     {
         if (!_ledger.MayBePadding(frame, header))
         {
             return false;
         }
 
-        Span<byte> previous = _buffer.AsSpan(bytes.Length, bytes.Length);
-        _wal.ReadPage(frame - 1, previous, start);
+        Span<byte> previous = GetBuffer(bytes.Length);
+        _wal.ReadPage(frame - 1, previous);
         if (!previous.SequenceEqual(bytes) || _wal.ReadHeader(frame - 1).Commit != header.Commit)
         {
             return false;
@@ -435,7 +468,7 @@ internal sealed partial class DatabaseGuard
             OnCommitted();
             _ledger.Open(_wal.Salt, frame, commit.Header, commit.Checksum, _pages.TransactionPages);
             _tracker.OnOpened();
-            WriteLastPage(commit.Call, frame);
+            CompleteLastFrame(commit.Call, frame);
         }
         else if (_calls.IsHeld(commit.Call))
         {
@@ -448,16 +481,17 @@ internal sealed partial class DatabaseGuard
         }
     }
 
-    // If the application wrote this page, we wouldn't learn of a failure, and the replicas would keep a commit that
+    // If the application made this write, we wouldn't learn of a failure, and the replicas would keep a commit that
     // SQLite has reported as failed.
-    private void WriteLastPage(in HeldCall call, uint frame)
+    private void CompleteLastFrame(in HeldCall call, uint frame)
     {
         if (!_calls.IsHeld(call))
         {
             return;
         }
 
-        int error = _files.Write(FileRole.Wal, call.Offset, _pages.HeldPage);
+        int start = (int)((call.Offset - WalReader.HeaderSize) % _frame.Length);
+        int error = _files.Write(FileRole.Wal, call.Offset, _frame.AsSpan(start, (int)call.Length));
         if (error == 0)
         {
             _calls.Complete(call, call.Length);
@@ -583,12 +617,15 @@ internal sealed partial class DatabaseGuard
         Set(Conditions.NothingToSend, false);
     }
 
-    // The buffer has room for a second copy of the bytes after them.
     private bool TryReadBytes(scoped in HeldCall call, out Span<byte> bytes)
     {
-        int length = (int)Math.Min(call.Length, PageSizeMax);
-        _buffer = _buffer.Length >= 2 * length ? _buffer : new byte[2 * length];
-        bytes = _buffer.AsSpan(0, length);
-        return length == call.Length && _calls.TryRead(call, bytes);
+        bytes = GetBuffer((int)Math.Min(call.Length, PageSizeMax));
+        return bytes.Length == call.Length && _calls.TryRead(call, bytes);
+    }
+
+    private Span<byte> GetBuffer(int length)
+    {
+        _buffer = _buffer.Length >= length ? _buffer : new byte[length];
+        return _buffer.AsSpan(0, length);
     }
 }

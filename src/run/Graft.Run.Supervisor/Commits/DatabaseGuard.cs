@@ -34,6 +34,10 @@ internal sealed partial class DatabaseGuard
     private Exchange _exchange;
     private Conditions _conditions;
     private byte[] _buffer = [];
+
+    // A WAL frame as it will be after the current write, or after the held one.
+    private byte[] _frame = [];
+    private (int Thread, uint Frame) _lastHeader;
     private uint _audited;
     private uint _backfilledAtAudit;
     private long _copyAt;

@@ -32,9 +32,6 @@ internal sealed class PageSender(IDatabaseFiles files, WalReader wal, CommitLedg
     /// <summary>Whether the selection may include pages that the copy already has.</summary>
     internal bool MayBeUnchanged { get; private set; }
 
-    /// <summary>The WAL transaction's last page, which is not in the WAL yet.</summary>
-    internal ReadOnlySpan<byte> HeldPage => _heldPage;
-
     /// <summary>The body length of the current part.</summary>
     internal int Length => PagesMessage.Length(_part.Count, PageSize);
 
@@ -43,7 +40,7 @@ internal sealed class PageSender(IDatabaseFiles files, WalReader wal, CommitLedg
 
     /// <summary>Selects the WAL transaction that follows the ledger's base, and any stale pages.</summary>
     /// <param name="frameSize">The size in the transaction's last frame.</param>
-    /// <param name="lastPage">The transaction's last page, which is not in the WAL yet.</param>
+    /// <param name="lastPage">The transaction's last page, which may not be in the WAL yet.</param>
     internal void SelectTransaction(uint frameSize, ReadOnlySpan<byte> lastPage)
     {
         _heldPage = _heldPage.Length == lastPage.Length ? _heldPage : new byte[lastPage.Length];

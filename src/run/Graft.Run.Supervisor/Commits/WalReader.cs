@@ -63,6 +63,22 @@ internal sealed class WalReader(IDatabaseFiles files)
     internal void ReadPage(uint frame, Span<byte> to, int start = 0) =>
         files.Read(FileRole.Wal, OffsetOf(frame) + FrameHeader.Size + start, to);
 
+    /// <summary>Returns whether a header and page have the checksum that continues the frames before them.</summary>
+    internal bool HasValidChecksum(uint frame, ReadOnlySpan<byte> bytes)
+    {
+        ulong checksum = frame > 1 ? ReadHeader(frame - 1).Checksum : ReadHeaderChecksum();
+        checksum = WalChecksum.Add(checksum, bytes[..8], _isBigEndian);
+        return WalChecksum.Add(checksum, bytes[FrameHeader.Size..], _isBigEndian) == FrameHeader.Read(bytes).Checksum;
+
+        // A process outside the run may have reset the WAL since the last load.
+        ulong ReadHeaderChecksum()
+        {
+            Span<byte> stored = stackalloc byte[sizeof(ulong)];
+            files.Read(FileRole.Wal, HeaderSize - stored.Length, stored);
+            return BinaryPrimitives.ReadUInt64BigEndian(stored);
+        }
+    }
+
     /// <summary>Returns whether a frame repeats the commit frame before it, as padding does.</summary>
     internal bool RepeatsCommit(uint frame)
     {

@@ -331,12 +331,13 @@ internal sealed unsafe class CallFilter
     }
 
     // Sockets use this call too, so only the lengths that a SQLite without pwrite needs for a commit are intercepted: a
-    // journal's zeroed header, the WAL's header, and a page.
+    // frame's header, a journal's zeroed header, the WAL's header, and a page.
     private void AddWrite()
     {
         const uint JournalHeader = 28;
         NotifyIfTracked(0);
         LoadArgument(2);
+        If(FrameHeader.Size, Notify);
         If(JournalHeader, Notify);
         If(WalReader.HeaderSize, Notify);
         for (uint page = 512; DatabaseHeader.IsPageSize((int)page); page *= 2)
@@ -347,14 +348,12 @@ internal sealed unsafe class CallFilter
         Return(Allow);
     }
 
-    // Most of SQLite's writes commit nothing: WAL frame headers, the page numbers and checksums of a journal, and the
-    // single bytes that extend a file.
+    // The page numbers and checksums of a journal commit nothing, nor do the single bytes that extend a file.
     private void AddPositionedWrite()
     {
         const uint JournalField = 4;
         NotifyIfTracked(0);
         LoadArgument(2);
-        If(FrameHeader.Size, Allow);
         If(JournalField, Allow);
         If(1, Allow);
         Return(Notify);

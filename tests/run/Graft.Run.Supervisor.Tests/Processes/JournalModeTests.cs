@@ -48,36 +48,31 @@ public sealed class JournalModeTests : IDisposable
     [MemberData(nameof(ModesAndTracing))]
     public void A_failover_keeps_exactly_the_confirmed_commits_of_a_SQLite_without_pwrite(string mode, bool isTracing)
     {
-        const string Insert = "insert into t values(randomblob(20000))";
         _folder.IsTracing = isTracing;
-        _shell = $"""
-            {Writers.ReplacePwrite}
-            import threading
-            replace_pwrite(seek(os.write))
-            threading.Thread(target=threading.Event().wait, daemon=True).start()
-            {ProgramFolder.Shell}
-            c.close()
-            """;
-        using (NodeDouble first = StartShell($"pragma cache_size=1; {mode}; create table t(a); {Insert}"))
-        {
-            first.IsRefusing = true;
-            Assert.Equal("disk I/O error", first.Ask(Insert));
-            Assert.Equal("[(1,)]", first.Ask("select count(*) from t"));
-            first.IsRefusing = false;
-            Assert.Equal("[]", first.Ask(Insert));
-            string confirmed = first.Output;
-            first.Hold(true);
-            first.Type(Insert);
-            first.WaitFor(() => first.Held == 1);
-            Assert.Equal((confirmed, null), (first.Output, first.Failure));
-        }
-
-        _folder.Restore();
-
-        using NodeDouble second = StartShell(Insert);
-        Assert.Equal("[(3, 'ok')]", second.Ask("select count(*), (select * from pragma_integrity_check) from t"));
-        Finish(second);
+        AssertFailoverKeepsCommits(mode, "write = seek(os.write)");
     }
+
+    // SQLite 3.55 writes in this order. A header that only adds a checksum has no page, and so can't be postponed.
+    [Theory]
+    [InlineData("pragma journal_mode=wal", "os.pwrite")]
+    [InlineData(Exclusive + "pragma journal_mode=wal", "seek(os.write)")]
+    public void A_failover_keeps_exactly_the_confirmed_commits_if_pages_precede_frame_headers(
+        string mode,
+        string call
+    ) =>
+        AssertFailoverKeepsCommits(
+            $"{mode}; create table reused as select randomblob(90000); pragma wal_checkpoint(restart)",
+            $"""
+            headers, call = [], {call}
+            def write(fd, data, at):
+                old = os.pread(fd, 16, at)
+                if len(data) == 24 and old not in (data[:16], data[:8] + bytes(8)): headers.append((fd, data, at))
+                else:
+                    call(fd, data, at)
+                    if headers: call(*headers.pop())
+                return len(data)
+            """
+        );
 
     [Theory]
     [InlineData("pragma journal_mode=delete")]
@@ -204,6 +199,39 @@ public sealed class JournalModeTests : IDisposable
 
         Assert.Equal((128 + Linux.Kill, before), (node.WaitForExit(), node.Output));
         Assert.Contains("with attached databases", node.Failure, StringComparison.Ordinal);
+    }
+
+    private void AssertFailoverKeepsCommits(string mode, string definitionOfWrite)
+    {
+        const string Insert = "insert into t values(randomblob(20000))";
+        _shell = $"""
+            {Writers.ReplacePwrite}
+            {definitionOfWrite}
+            replace_pwrite(write)
+            import threading
+            threading.Thread(target=threading.Event().wait, daemon=True).start()
+            {ProgramFolder.Shell}
+            c.close()
+            """;
+        using (NodeDouble first = StartShell($"pragma cache_size=1; {mode}; create table t(a); {Insert}"))
+        {
+            first.IsRefusing = true;
+            Assert.Equal("disk I/O error", first.Ask(Insert));
+            Assert.Equal("[(1,)]", first.Ask("select count(*) from t"));
+            first.IsRefusing = false;
+            Assert.Equal("[]", first.Ask(Insert));
+            string confirmed = first.Output;
+            first.Hold(true);
+            first.Type(Insert);
+            first.WaitFor(() => first.Held == 1);
+            Assert.Equal((confirmed, null), (first.Output, first.Failure));
+        }
+
+        _folder.Restore();
+
+        using NodeDouble second = StartShell(Insert);
+        Assert.Equal("[(3, 'ok')]", second.Ask("select count(*), (select * from pragma_integrity_check) from t"));
+        Finish(second);
     }
 
     private NodeDouble StartShell(string sql, params string[] others)

@@ -134,7 +134,8 @@ internal sealed partial class ModelProcess
         }
 
         // After a page was rewritten within the transaction, the headers get their checksums at the end. Some builds
-        // then repeat the last frame up to a sector boundary.
+        // then repeat the last frame up to a sector boundary. From 3.55 on, a page can precede its header.
+        bool isPageFirst = _random.Next(2) == 0;
         int size = after.Length / pageSize;
         bool isRewritten = _random.Next(4) == 0;
         int padding = _random.Next(8) == 0 ? _random.Next(1, 3) : 0;
@@ -153,22 +154,20 @@ internal sealed partial class ModelProcess
                 ref checksum
             );
             headers.Add((at, header));
-            wal.Write(
-                at,
-                isRewritten && place > 0 && place < changed.Count ? [.. header[..8], .. new byte[16]] : header
-            );
-            yield return null;
-            int split = place >= changed.Count ? 8 * _random.Next(pageSize / 8) : 0;
-            if (split > 0)
+            header = isRewritten && place > 0 && place < changed.Count ? [.. header[..8], .. new byte[16]] : header;
+            int split = place >= changed.Count && _random.Next(2) == 0 ? 8 * _random.Next(1, pageSize / 8) : 0;
+            (long At, byte[] Bytes)[] writes =
+                split > 0 ? [(at, header), (at + 24, page[..split]), (at + 24 + split, page[split..])]
+                : isPageFirst ? [(at + 24, page), (at, header)]
+                : [(at, header), (at + 24, page)];
+            for (int index = 0; index < writes.Length && !_hasFailed; index++)
             {
-                yield return Call(FileOperation.Write, FileRole.Wal, at + 24, page[..split]);
+                yield return Call(FileOperation.Write, FileRole.Wal, writes[index].At, writes[index].Bytes);
             }
 
-            yield return Call(FileOperation.Write, FileRole.Wal, at + 24 + split, page[split..]);
             for (int index = 1; isRewritten && !_hasFailed && place == changed.Count - 1 && index <= place; index++)
             {
-                wal.Write(headers[index].At, headers[index].Header);
-                yield return null;
+                yield return Call(FileOperation.Write, FileRole.Wal, headers[index].At, headers[index].Header);
             }
         }
 
