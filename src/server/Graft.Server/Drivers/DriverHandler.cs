@@ -52,7 +52,8 @@ internal static class DriverHandler
                 return Complete(connection, request, preempted);
             }
 
-            key.CoversWholeTransaction = mayCommit && !request.Transaction.IsOpen && request.Session != 0;
+            key.CoversWholeTransaction =
+                connection.UsesPost && mayCommit && !request.Transaction.IsOpen && request.Session != 0;
             SqlResult? result = await connection.RunAsync(request, statement, key, output);
             response = result is SqlFailure failure
                 ? await ExplainAsync(connection, request, key, failure, mayCommit)

@@ -42,10 +42,10 @@ internal sealed class DriverSettings(ISqlDatabase database, GraftGroup group)
         _transaction = _transaction is { IsOpen: true } open ? open : null;
     }
 
-    /// <summary>Rolls back the transaction, because a cancellation doesn't stop its statement. Thread-safe.</summary>
+    /// <summary>Rolls back a running request's transaction, which stops its statement. Thread-safe.</summary>
     internal void Interrupt()
     {
-        if (_transaction is { IsOpen: true } open)
+        if (!ReferenceEquals(Request, NoRequest) && _transaction is { IsOpen: true } open)
         {
             // The connection's own rollback waits for this one.
             _ = open.RollbackAsync().AsTask();

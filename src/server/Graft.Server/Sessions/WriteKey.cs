@@ -42,7 +42,7 @@ internal sealed class WriteKey(ulong session, ulong number)
     /// <summary>Whether a statement that used the key has completed, and so may have taken effect.</summary>
     internal bool IsSpent { get; private set; }
 
-    /// <summary>Whether the request may both begin a transaction and commit it.</summary>
+    /// <summary>Whether a proxy may repeat the request, which may both begin a transaction and commit it.</summary>
     internal bool CoversWholeTransaction { get; set; }
 
     /// <summary>Whether the request has tried to begin such a transaction.</summary>

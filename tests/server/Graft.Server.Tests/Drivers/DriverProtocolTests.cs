@@ -153,7 +153,7 @@ public sealed class DriverProtocolTests(SecuredServer cluster) : IClassFixture<S
     [Fact]
     public async Task An_expired_session_is_replaced_only_for_a_first_attempt()
     {
-        // A session that the cluster doesn't know can't be told from an expired one.
+        // The cluster treats an unknown session as expired.
         FrameClient client = Open(isSocket: true);
         client.Session = 1;
         RequestFrame request = client.Prepare(Execute(Insert));
@@ -222,6 +222,19 @@ public sealed class DriverProtocolTests(SecuredServer cluster) : IClassFixture<S
         Assert.Equal(("RestartTransaction 517", "Fail 5", "Fail 5"), (conflict, Show(outside), Show(inside)));
         Assert.True(inside.Transaction.IsOpen);
         Assert.Equal("1", await _other.RunAsync("COMMIT", Count));
+    }
+
+    [Fact]
+    public async Task A_script_on_a_socket_waits_for_the_write_lock_only_until_its_timeout()
+    {
+        FrameClient client = await OpenWithSessionAsync(isSocket: true);
+        RequestFrame script = Of(DriverOperation.Script, $"BEGIN IMMEDIATE; {Insert}; COMMIT");
+        await _other.RunAsync("BEGIN IMMEDIATE", Count);
+
+        ResponseFrame response = await client.RunAsync(script with { LockTimeout = TimeSpan.FromMilliseconds(1) });
+
+        Assert.Equal("Fail 5", Show(response));
+        Assert.NotNull(cluster.First.Server.Database.Machine.Transactions.WriteLock!.Status.Holder);
     }
 
     [Theory]

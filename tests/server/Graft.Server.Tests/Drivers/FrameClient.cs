@@ -6,7 +6,7 @@ using Graft.Sqlite;
 
 namespace Graft.Server.Tests;
 
-/// <summary>One connection of the driver protocol. It follows only the action <c>NEW_KEY</c> by itself.</summary>
+/// <summary>One connection of the driver protocol. It retries only after the action <c>NEW_KEY</c>.</summary>
 internal sealed class FrameClient(SqliteServer server, bool isSocket, params (string, string)[] headers) : IDisposable
 {
     private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };
