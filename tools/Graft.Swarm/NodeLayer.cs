@@ -26,6 +26,9 @@ internal sealed class NodeLayer(
     // Every fifth seed with effects replication has subscribers to row changes.
     private const int SubscribersEach = 5;
 
+    // Every fourth seed of the sqlite layer also runs drivers.
+    private const int DriversEach = 4;
+
     // From here on, even seeds upgrade from the previous SQL rule set, and the other seeds from set 1.
     private const ulong PreviousRulesFrom = 10_000;
 
@@ -59,7 +62,11 @@ internal sealed class NodeLayer(
                 Subject = subject,
             }
         );
-        return new SeedOutcome(seed, report.Options, report.Digest, report.Failure, report.Where, () => Count(report));
+        var outcome = new SeedOutcome(seed, report.Options, report.Digest, report.Failure, report.Where, () =>
+            Count(report)
+        );
+        bool hasDrivers = arguments is { IsSqlite: true } && arguments.UsesEffects(seed) && seed % DriversEach == 1;
+        return hasDrivers && report.Failure is null ? SimulateDrivers(outcome, trace) : outcome;
     }
 
     internal override string ReplayCommand(ulong seed) =>
@@ -132,6 +139,26 @@ internal sealed class NodeLayer(
             ["faults"] = _faults,
             ["marks"] = _marks,
         };
+
+    // The subject's wrapper changes commands and results, so the handler needs a cluster of plain SQL nodes.
+    private SeedOutcome SimulateDrivers(SeedOutcome first, Action<string>? trace)
+    {
+        DiskCluster ended = DriverWorkload.Simulate(first.Seed, trace);
+        (long turns, Dictionary<string, long> counts) = (ended.Loop.Turns, ended.Counts);
+        return first with
+        {
+            Options = $"{first.Options}, then drivers",
+            Digest = first.Digest ^ ended.Loop.Digest,
+            Failure = ended.Loop.Failure,
+            Where = ended.Loop.Where,
+            Count = () =>
+            {
+                first.Count();
+                _turns += turns;
+                Add(_marks, counts);
+            },
+        };
+    }
 
     private void Count(NodeSeedReport report)
     {
