@@ -13,9 +13,15 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     /// </summary>
     private const int RedirectsMax = 3;
 
+    // A client that reads less often than this would gain less than a connection to the leader costs.
+    private const int ReadsPerCheck = 8;
+
     private static readonly TimeSpan DescribeTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly PerCallMode<SharedRun<Discovery>> _discovering = new(static () => new());
+    private int _confirmedReads;
+    private long _nextCheckAt = long.MinValue;
 
     /// <summary>The reason that the last failed discovery found no leader, for use in error messages.</summary>
     internal string Why { get; private set; } = "No node has responded yet.";
@@ -138,6 +144,27 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
     }
 
     /// <summary>
+    /// Records a read that the leader has confirmed, and occasionally checks in the background which node is the
+    /// leader. Followers serve reads without a redirect, so a client that only reads would never notice a new leader.
+    /// </summary>
+    /// <param name="line">The node that served the read.</param>
+    internal void RecordConfirmedRead(NodeChannel line)
+    {
+        if (Interlocked.Increment(ref _confirmedReads) % ReadsPerCheck != 0)
+        {
+            return;
+        }
+
+        (long now, long due) = (time.GetTimestamp(), Volatile.Read(ref _nextCheckAt));
+        long next = now + (long)(CheckInterval.TotalSeconds * time.TimestampFrequency);
+        if (now >= due && Interlocked.CompareExchange(ref _nextCheckAt, next, due) == due)
+        {
+            using BlockingContext.Scope scope = BlockingContext.Share();
+            _ = ConnectToLeaderAsync(line);
+        }
+    }
+
+    /// <summary>
     /// Whether a call should stop retrying because an outage has lasted longer than the configured limit.
     /// </summary>
     internal bool IsOutageTooLong(Deadline deadline) =>
@@ -188,6 +215,18 @@ internal sealed class LeaderCalls(ClientOptions options, TimeProvider time, Node
         {
             // An earlier attempt may have been applied before the drop.
             throw fate.Judge(WriteAttempt.Refused(dropped), name)!;
+        }
+    }
+
+    private async Task ConnectToLeaderAsync(NodeChannel line)
+    {
+        if (
+            (await DescribeAsync(line)).Info is { } info
+            && nodes.Learn(info)
+            && nodes.Leader is { IsOpen: false } leader
+        )
+        {
+            await DescribeAsync(leader);
         }
     }
 

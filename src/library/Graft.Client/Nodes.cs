@@ -9,6 +9,9 @@ namespace Graft.Client;
 /// </summary>
 internal sealed class Nodes : IAsyncDisposable
 {
+    // A leader that has failed a read may be stuck, and each further try could cost half of a read's timeout.
+    private static readonly TimeSpan AvoidanceTime = TimeSpan.FromSeconds(30);
+
     private readonly Lock _gate = new();
     private readonly ClientOptions _options;
     private readonly TimeProvider _time;
@@ -20,7 +23,9 @@ internal sealed class Nodes : IAsyncDisposable
 #pragma warning disable CA2213 // Aliases of the channels above, and disposed with them.
     private NodeChannel? _leader;
     private NodeChannel? _lastGood;
+    private NodeChannel? _avoided;
 #pragma warning restore CA2213
+    private long _avoidedAt;
     private Term _term;
     private long _sessionClock;
     private long _sessionClockAt;
@@ -144,40 +149,56 @@ internal sealed class Nodes : IAsyncDisposable
     /// Returns the nodes to try, in this order: the one that responded last, connected nodes, other nodes, and nodes
     /// whose last connection attempt failed. Within each class, seeds that have never responded come last.
     /// </summary>
-    /// <param name="only">
-    /// The only node that can serve the request, or null if any can. A seed that hasn't responded yet may be that node.
+    /// <param name="read">
+    /// The consistency of a read, or null for another request. The read may name the only node that can serve it, and a
+    /// seed that hasn't responded yet may be that node. The leader comes first for a read that it must confirm, but
+    /// only a transaction that takes the write lock waits for a connection to the leader while another one is open.
     /// </param>
-    /// <param name="prefersLeader">Whether the leader comes first, unless it is unreachable.</param>
-    internal NodeChannel[] Candidates(NodeId? only = null, bool prefersLeader = false)
+    internal NodeChannel[] Candidates(ReadConsistency? read = null)
     {
+        NodeId? only = read?.Node;
         lock (_gate)
         {
+            NodeChannel? leader = read is { } consistency ? FindReadLeader_NeedsLock(consistency) : null;
+            leader = leader is { IsOpen: false, HasFailed: true } ? null : leader;
+            bool isLeaderFirst = read is { PrefersLeader: true } || leader is { IsAnyOpen: true };
             return
             [
                 .. _nodes
                     .Values.Concat(_seeds)
                     .Where(line => line.IsUsable && (only is null || (line.Node ?? only) == only))
                     .OrderBy(line =>
-                        prefersLeader && line == _leader && (line.IsOpen || !line.HasFailed) ? -1
+                        line == leader && isLeaderFirst ? -1
                         : line == _lastGood ? 0
                         : line.IsOpen ? 1
-                        : line.HasFailed ? 3
-                        : 2
+                        : line.HasFailed ? 4
+                        : line == leader ? 2
+                        : 3
                     ),
             ];
         }
     }
 
-    /// <summary>Returns the first of the <see cref="Candidates"/> if it is obvious and connected, or null.</summary>
-    internal NodeChannel? FindPreferred(NodeId? only, bool prefersLeader)
+    /// <summary>Returns a connected node that a read should try first, or null if the choice isn't obvious.</summary>
+    internal NodeChannel? FindPreferred(in ReadConsistency read)
     {
         lock (_gate)
         {
+            if (!HasLearned)
+            {
+                return null;
+            }
+
+            if (read.Node is null && FindReadLeader_NeedsLock(read) is { IsOpen: true } leader)
+            {
+                return leader;
+            }
+
             NodeChannel? line =
-                only is { } node ? _nodes.GetValueOrDefault(node)
-                : prefersLeader ? _leader
+                read.Node is { } node ? _nodes.GetValueOrDefault(node)
+                : read.PrefersLeader ? null
                 : _lastGood;
-            return HasLearned && line is { IsOpen: true } ? line : null;
+            return line is { IsOpen: true } ? line : null;
         }
     }
 
@@ -362,6 +383,19 @@ internal sealed class Nodes : IAsyncDisposable
         lock (_gate)
         {
             _lastGood = line;
+            _avoided = _avoided == line ? null : _avoided;
+        }
+    }
+
+    /// <summary>Records that a node didn't serve a read. If it is the leader, reads stop preferring it.</summary>
+    internal void RecordFailedRead(NodeChannel line)
+    {
+        lock (_gate)
+        {
+            if (line == _leader)
+            {
+                (_avoided, _avoidedAt) = (line, _time.GetTimestamp());
+            }
         }
     }
 
@@ -404,6 +438,13 @@ internal sealed class Nodes : IAsyncDisposable
         || _options.Seeds.All(address =>
             _seeds.Exists(seed => seed.Address == address && seed.Refusal?.Code == RefusalCode.OtherCluster)
         );
+
+    // Any other node would ask the leader, which adds a round trip.
+    private NodeChannel? FindReadLeader_NeedsLock(in ReadConsistency read) =>
+        read.PrefersLeader
+        || (read.IsConfirmedByLeader && (_leader != _avoided || _time.GetElapsedTime(_avoidedAt) >= AvoidanceTime))
+            ? _leader
+            : null;
 
     private long SessionClock_NeedsLock() =>
         _sessionClock == 0 ? 0 : _sessionClock + _time.GetElapsedTime(_sessionClockAt).Ticks;

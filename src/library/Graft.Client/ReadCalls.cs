@@ -30,11 +30,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
     {
         CallerContext.Leave();
         byte[] body = call.Encode();
-        if (
-            deadline.IsOver
-            || nodes.IsDisposed
-            || nodes.FindPreferred(call.Consistency.Node, call.Consistency.PrefersLeader) is not { } line
-        )
+        if (deadline.IsOver || nodes.IsDisposed || nodes.FindPreferred(call.Consistency) is not { } line)
         {
             return await RetryAsync(call, body, first: null, deadline, cancellation);
         }
@@ -45,6 +41,11 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
             CallReply reply = await AttemptAsync(line, body, deadline, cancellation);
             if (TryAccept(line, reply, out QueryResult result))
             {
+                if (call.Consistency.IsConfirmedByLeader)
+                {
+                    leader.RecordConfirmedRead(line);
+                }
+
                 return result;
             }
 
@@ -98,6 +99,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                     catch (CallException failure)
                     {
                         nodes.RecordFailure(line);
+                        nodes.RecordFailedRead(line);
                         last = new ReadFailedException(RejectReason.TimedOut, failure.Message);
                         unreachableSince ??= deadline.Elapsed;
                         if (failure is CallUnansweredException unanswered)
@@ -134,6 +136,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                         throw last;
                     }
 
+                    nodes.RecordFailedRead(line);
                     bool isExpired = reply.Status == CallStatus.DeadlineExceeded;
                     nodeError = isExpired ? nodeError : last.Message;
                     isExpired |=
@@ -206,7 +209,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
 
     private NodeChannel[] ListCandidates(ReadConsistency consistency, NodeChannel? first)
     {
-        NodeChannel[] all = nodes.Candidates(consistency.Node, consistency.PrefersLeader);
+        NodeChannel[] all = nodes.Candidates(consistency);
         return first is null ? all : [first, .. all.Where(line => line != first)];
     }
 

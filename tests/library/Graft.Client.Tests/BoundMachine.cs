@@ -5,7 +5,7 @@ namespace Graft.Client.Tests;
 
 /// <summary>
 /// A state machine with queries that only one node can serve, like those of a transaction open on that node. Such a
-/// query is the node's name.
+/// query is the node's name. Any node serves the query <c>?</c>, and returns its name.
 /// </summary>
 internal sealed class BoundMachine(string name, TestMachine inner) : IStateMachine
 {
@@ -13,6 +13,7 @@ internal sealed class BoundMachine(string name, TestMachine inner) : IStateMachi
 
     public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
         query.IsEmpty ? inner.QueryAsync(query, cancellation)
+        : query.Span is [(byte)'?'] ? new ValueTask<ReadOnlyMemory<byte>>(Encoding.UTF8.GetBytes(name))
         : Encoding.UTF8.GetString(query.Span) == name ? new ValueTask<ReadOnlyMemory<byte>>(query)
         : throw new ReadFailedException(RejectReason.NotLeader, $"This is {name}.");
 

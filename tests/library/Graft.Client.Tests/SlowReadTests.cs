@@ -120,6 +120,21 @@ public sealed class SlowReadTests
         });
 
     [Fact]
+    public void Reads_avoid_a_stuck_leader_although_it_still_reports_that_it_leads() =>
+        MemoryCluster.Play(async world =>
+        {
+            await using GraftClient client = await StartAsync(world, static name => name == "a" ? 1000 : 0);
+
+            for (int i = 0; i < 50; i++)
+            {
+                await QueryAsync(client);
+                await world.World.DelayAsync(TimeSpan.FromMilliseconds(100));
+            }
+
+            Assert.Single(_started, "a");
+        });
+
+    [Fact]
     public void A_node_is_tried_again_if_the_connection_of_an_overdue_attempt_is_lost() =>
         MemoryCluster.Play(async world =>
         {

@@ -45,7 +45,10 @@ public readonly record struct ReadConsistency
     /// <summary>Gets the only node that can serve the read, or null if any node can.</summary>
     public NodeId? Node { get; private init; }
 
-    /// <summary>Whether a client tries the leader first. Not sent to the node.</summary>
+    /// <summary>Whether each read needs the leader's confirmation, so that the leader serves it fastest.</summary>
+    internal bool IsConfirmedByLeader => Kind is ReadConsistencyKind.Linearizable or ReadConsistencyKind.Lease;
+
+    /// <summary>Whether a client tries the leader first, even if it has to connect. Not sent to the node.</summary>
     internal bool PrefersLeader { get; init; }
 
     /// <summary>
