@@ -71,6 +71,11 @@ internal sealed class CommandRunner
             work,
             static async (_, results, cancelled) =>
             {
+                if (results.OnlyChange is { } changed)
+                {
+                    return changed;
+                }
+
                 await using ResultCursor cursor = results;
                 while (await cursor.NextResultAsync(cancelled)) { }
 

@@ -6,7 +6,7 @@ namespace Graft.Data;
 /// <param name="Timeout">The timeout in seconds, or 0 for no limit.</param>
 /// <param name="Bind">Returns the statements with their parameter values bound.</param>
 /// <param name="Operation">The name of the public method, for error messages.</param>
-internal sealed record CommandWork(
+internal readonly record struct CommandWork(
     GraftConnection? Connection,
     GraftTransaction? Transaction,
     int Timeout,

@@ -29,7 +29,7 @@ internal readonly struct Deadline(TimeProvider time, TimeSpan allowed)
     /// </summary>
     internal TimeSpan AttemptTimeout(TimeSpan maximum)
     {
-        TimeSpan left = Left < maximum ? Left : maximum;
+        TimeSpan left = TimeSpan.FromTicks(Math.Min(Left.Ticks, maximum.Ticks));
         return left > TimeSpan.FromMilliseconds(1) ? left : TimeSpan.FromMilliseconds(1);
     }
 

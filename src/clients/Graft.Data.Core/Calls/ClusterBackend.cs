@@ -42,17 +42,23 @@ internal sealed class ClusterBackend(Cluster cluster) : ISqlBackend
             TimeMax = Timeout < SqlQuery.TimeCeiling ? Timeout : SqlQuery.TimeCeiling,
         };
 
-        // Later parts of the result keep this command's timeout.
         TimeSpan timeout = Timeout;
-        SqlStream stream = await SqlStream.ReadAsync(
-            (call, level, token) => Cluster.QueryAsync(call, level, timeout, token),
-            query,
+        QueryResult read = await Cluster.QueryAsync(
+            RemoteAnswer.EncodeRead(query),
             Cluster.Consistency,
+            timeout,
             cancellation
         );
+        Sqlite.AnswerPart first = RemoteAnswer.ReadFirstPart(read.Answer);
         Cluster.RecordResponse();
-        return await SqlResponse.ReadAsync(stream, cancellation);
+        return first.HasMore
+            ? await SqlResponse.ReadAsync(SqlStream.Of(FetchPartsAsync(first, timeout), read.Applied), cancellation)
+            : new SqlResponse(SqlAnswerCodec.Decode(first.Bytes));
     }
+
+    // Later parts of the result keep their command's timeout.
+    private IAsyncEnumerable<SqlAnswer> FetchPartsAsync(Sqlite.AnswerPart first, TimeSpan timeout) =>
+        RemoteAnswer.ReadAsync((call, level, token) => Cluster.QueryAsync(call, level, timeout, token), first);
 
     public ValueTask<SqlAnswer> WriteAsync(SqlRequest request, CancellationToken cancellation) =>
         Reconnect is null

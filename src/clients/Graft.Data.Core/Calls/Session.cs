@@ -87,7 +87,11 @@ internal sealed class Session
         cancellation.ThrowIfCancellationRequested();
         _backend.Timeout = timeout;
         ConnectionStatement[] all = Array.ConvertAll(statements, static each => each.ForConnection());
-        ThrowIfNoRowId(all);
+        if (Array.Exists(statements, static each => each.Text.MayReadRowId))
+        {
+            ThrowIfNoRowId(all);
+        }
+
         ExecutionOptions options =
             ExecutionOptions.Atomic | ExecutionOptions.Streamed | (isAtomic ? ExecutionOptions.AtomicInTransaction : 0);
         return all is [{ Info.Kind: StatementKind.Read or StatementKind.Write }]
@@ -103,7 +107,11 @@ internal sealed class Session
     )
     {
         ThrowIfCommitFailed();
-        return [await CheckAsync(bound, await _connection.ExecuteAsync(all, options, cancellation))];
+        SqlResponse response = await _connection.ExecuteAsync(all, options, cancellation);
+        return
+        [
+            response.Failure is null ? new(bound, response.First, response.Rest) : await CheckAsync(bound, response),
+        ];
     }
 
     private async ValueTask<AnswerPart[]> ExecuteScriptAsync(

@@ -9,10 +9,12 @@ internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
     // Limits the memory and time that metadata costs a caller who streams a large result.
     private const long ReadAheadBytesMax = 64 << 20;
 
+    private static readonly SqlAnswer NoChunk = new([], 0, null);
+
     private Queue<SqlAnswer>? _ahead;
     private int _part = -1;
     private int _result;
-    private SqlAnswer _chunk = new([], 0, null);
+    private SqlAnswer _chunk = NoChunk;
     private RemainingChunks? _rest;
     private readonly ChangedRows _changed = new();
     private BoundStatement? _statement;
@@ -32,6 +34,13 @@ internal sealed class ResultCursor(AnswerPart[] parts) : IAsyncDisposable
     internal SqlRows? OnlyQuery =>
         parts is [{ Statements: [{ Text.Info.Kind: StatementKind.Read }], First.Results: [SqlRows rows], Rest: null }]
             ? rows
+            : null;
+
+    /// <summary>The changed rows, if the command is one write without rows or a counter; otherwise null.</summary>
+    internal int? OnlyChange =>
+        parts is [{ Statements: [{ Text.Info.Kind: StatementKind.Write, Changed: null }], Rest: null } only]
+        && only.First.Results is [SqlChange { RowsAffected: <= int.MaxValue } change]
+            ? (int)change.RowsAffected
             : null;
 
     /// <summary>The position of the current result among those that have columns.</summary>

@@ -31,10 +31,12 @@ internal sealed class StatementText
         }
 
         Parameters = [.. numbers.Keys];
+        BareNames = [.. Parameters.Select(static name => name[1..])];
         BindingOrder = [.. Enumerable.Range(0, Parameters.Count).OrderBy(index => NumberOf(Parameters[index]))];
         MixesPrefixes = Parameters.Any(name => name[0] != Parameters[0][0]);
         IsNumbered = numbers.Count > 0 && !needsNames;
         Sql = whole ?? (IsNumbered ? NumberParameters(sql, numbers) : Encoding.UTF8.GetString(sql)).TrimEnd();
+        MayReadRowId = Sql.Contains("last_insert_rowid", StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>
@@ -45,6 +47,9 @@ internal sealed class StatementText
 
     internal StatementInfo Info { get; }
 
+    /// <summary>False if the statement certainly doesn't call <c>last_insert_rowid()</c>.</summary>
+    internal bool MayReadRowId { get; }
+
     /// <summary>
     /// Whether the statement starts with <c>EXPLAIN</c>, in which case parameter values are optional.
     /// </summary>
@@ -52,6 +57,9 @@ internal sealed class StatementText
 
     /// <summary>The distinct parameter names, including their prefixes.</summary>
     internal IReadOnlyList<string> Parameters { get; }
+
+    /// <summary>The <see cref="Parameters"/> without their prefixes.</summary>
+    internal string[] BareNames { get; }
 
     /// <summary>The indexes of <see cref="Parameters"/>, sorted by <see cref="NumberOf"/>.</summary>
     internal int[] BindingOrder { get; }

@@ -38,7 +38,7 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
         var bound = new BoundStatement[statements.Count];
         for (int index = 0; index < bound.Length; index++)
         {
-            bound[index] = Bind(statements[index], names) with
+            bound[index] = new BoundStatement(statements[index], Bind(statements[index], names))
             {
                 Index = index,
                 Command = command,
@@ -53,84 +53,67 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
     internal ConnectionStatement ForConnection() =>
         new(new SqlStatement(Text.Sql, Values) { ExpectedRowCount = ExpectedRowCount }, Text.Info);
 
-    /// <summary>Binds parameter values to a statement.</summary>
+    /// <summary>Returns the parameter values of a statement.</summary>
     /// <param name="text">The statement.</param>
     /// <param name="parameters">
     /// All of the command's parameters. Only those that the statement references are used.
     /// </param>
     /// <exception cref="InvalidOperationException">A parameter is missing or ambiguous.</exception>
-    private static BoundStatement Bind(StatementText text, ParameterNames parameters)
+    private static IReadOnlyList<SqlParameter> Bind(StatementText text, ParameterNames parameters)
     {
         if (text.Parameters.Count == 0)
         {
-            return new BoundStatement(text, []);
+            return [];
         }
 
         var values = new List<SqlParameter>(text.Parameters.Count);
-        var bound = new SqlValue?[text.Parameters.Count];
-        for (int i = 0; i < bound.Length; i++)
-        {
-            bound[i] = parameters.Find(text.Parameters[i], text)?.ToSqlValue();
-        }
-
-        // Numbered parameters are sent without names, and the cluster binds them by position.
         int unnamed = 0;
         foreach (int index in text.BindingOrder)
         {
-            string name = text.Parameters[index];
-            if (bound[index] is { } value)
+            SqlValue value = parameters.Find(text, index)?.ToSqlValue()
+                ?? (text.IsExplain ? SqlValue.Null : throw CreateMissingError(text, parameters));
+
+            // Numbered parameters are sent without names, and the cluster binds them by position.
+            if (text.IsNumbered)
             {
-                if (text.IsNumbered)
-                {
-                    values.Add(new SqlParameter(null, value));
-                }
-                else
-                {
-                    Add(values, name, value, text.MixesPrefixes, ref unnamed);
-                }
+                values.Add(new SqlParameter(null, value));
             }
-            else if (text.IsExplain)
+            else if (text.Parameters[index] is ['?', ..] name)
             {
-                Add(values, name, SqlValue.Null, text.MixesPrefixes, ref unnamed);
+                for (unnamed++; unnamed < StatementText.NumberOf(name); unnamed++)
+                {
+                    values.Add(new SqlParameter(null, SqlValue.Null));
+                }
+
+                values.Add(new SqlParameter(null, value));
             }
-            else
+            else if (!text.MixesPrefixes || !IsBound(values, text.BareNames[index], value))
             {
-                IEnumerable<string> missing = text.Parameters.Where((_, i) => bound[i] is null);
-                throw new InvalidOperationException(
-                    $"Must add values for the following parameters: {string.Join(", ", missing)}"
-                );
+                values.Add(new SqlParameter(text.BareNames[index], value));
             }
         }
 
-        return new BoundStatement(text, values);
+        return values;
     }
 
-    // Parameter names are sent without their prefix.
-    private static void Add(List<SqlParameter> values, string name, in SqlValue value, bool mayRepeat, ref int unnamed)
+    private static InvalidOperationException CreateMissingError(StatementText text, ParameterNames parameters)
     {
-        if (name[0] == '?')
-        {
-            for (unnamed++; unnamed < StatementText.NumberOf(name); unnamed++)
-            {
-                values.Add(new SqlParameter(null, SqlValue.Null));
-            }
+        IEnumerable<string> missing = text.Parameters.Where((_, index) => parameters.Find(text, index) is null);
+        return new($"Must add values for the following parameters: {string.Join(", ", missing)}");
+    }
 
-            values.Add(new SqlParameter(null, value));
-            return;
-        }
-
-        string plain = name[1..];
-        int before = mayRepeat ? values.FindIndex(each => each.Name == plain) : -1;
-        if (before < 0)
-        {
-            values.Add(new SqlParameter(plain, value));
-        }
-        else if (values[before].Value != value)
+    // Parameter names are sent without their prefix, so names that differ only in the prefix share a value.
+    private static bool IsBound(List<SqlParameter> values, string bareName, in SqlValue value)
+    {
+        int before = values.FindIndex(each => each.Name == bareName);
+        if (before >= 0 && values[before].Value != value)
         {
             throw new InvalidOperationException(
-                $"The statement has several parameters named '{plain}' that differ only in their prefix. "
+                $"The statement has several parameters named '{bareName}' that differ only in their prefix. "
                     + "They must have the same value or different names."
             );
         }
+
+        return before >= 0;
     }
 }

@@ -12,14 +12,36 @@ internal sealed class RemoteAnswer(
 {
     private long _number;
 
-    /// <summary>Streams the result's chunks. Can be enumerated only once.</summary>
+    /// <summary>Encodes the call that runs a query outside a transaction.</summary>
+    internal static byte[] EncodeRead(SqlQuery query)
+    {
+        byte[] encoded = SqlQueryCodec.Encode(query.Asker is null ? query : query with { Asker = null });
+        return new RemoteCall(RemoteCallKind.Read, 0, 0, 0, encoded).Encode();
+    }
+
+    /// <summary>Decodes the response to <see cref="EncodeRead"/>.</summary>
+    /// <exception cref="ReadFailedException">The node holds too many large results.</exception>
+    internal static AnswerPart ReadFirstPart(ReadOnlyMemory<byte> response)
+    {
+        ReadOnlyMemory<byte> part = RemoteCall.ReadAnswer(response, out SqlFailure? failure, out _);
+        return failure is null
+            ? AnswerPart.Read(part)
+            : throw new ReadFailedException(RejectReason.Overloaded, failure.Message);
+    }
+
+    /// <summary>Streams the chunks of the result that begins with a part. Can be enumerated only once.</summary>
     /// <exception cref="ReadFailedException">
     /// The node that holds the remaining parts is unreachable or has discarded them.
     /// </exception>
     /// <exception cref="QueryFailedException">The database couldn't be read.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
-    internal IAsyncEnumerable<SqlAnswer> ReadAsync(CancellationToken cancellation) =>
-        first.HasMore ? ReadPartsAsync(cancellation) : new WholeAnswer(SqlAnswerCodec.Decode(first.Bytes));
+    internal static IAsyncEnumerable<SqlAnswer> ReadAsync(
+        Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> query,
+        AnswerPart first
+    ) =>
+        first.HasMore
+            ? new RemoteAnswer(query, first).ReadPartsAsync(CancellationToken.None)
+            : new WholeAnswer(SqlAnswerCodec.Decode(first.Bytes));
 
     private async IAsyncEnumerable<SqlAnswer> ReadPartsAsync([EnumeratorCancellation] CancellationToken cancellation)
     {

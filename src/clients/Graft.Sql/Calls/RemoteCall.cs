@@ -26,19 +26,24 @@ internal readonly record struct RemoteCall(
     private const byte Referable = 4;
     private const int LockOutcomeShift = 4;
 
+    // The query's version and kind, and the call's kind, node and id.
+    private const int HeadBytes = 3 + (2 * sizeof(long));
+
     // The largest value that fits in a TimeSpan.
     private const long MillisecondsMax = long.MaxValue / TimeSpan.TicksPerMillisecond;
 
     internal byte[] Encode()
     {
-        using var writer = new SqlByteWriter();
+        using var writer = new SqlByteWriter(
+            HeadBytes + SqlByteWriter.SizeOf(Number) + SqlByteWriter.SizeOfBlob(Body.Length)
+        );
         SqlQueryCodec.WriteTransactionHead(writer);
         writer.Write((byte)Kind);
         writer.WriteInt64(unchecked((long)Node));
         writer.WriteInt64(unchecked((long)Id));
         writer.WriteNumber(Number);
         writer.WriteBlob(Body.Span);
-        return writer.Written.ToArray();
+        return writer.TakeArray();
     }
 
     /// <param name="query">The bytes after the query kind.</param>

@@ -68,8 +68,7 @@ internal sealed class RemoteTransaction : ITransactionHost
             await BeginAsync(default, cancellation);
         }
 
-        byte[] statements = SqlCommandCodec.Encode(request with { User = null });
-        ReadOnlyMemory<byte> encoded = await CallAsync(RemoteCallKind.Execute, statements, cancellation);
+        ReadOnlyMemory<byte> encoded = await CallAsync(RemoteCallKind.Execute, Encode(request), cancellation);
         SqlAnswer answer = SqlAnswerCodec.Decode(encoded);
         if (answer.Refusal is { } refusal)
         {
@@ -93,21 +92,32 @@ internal sealed class RemoteTransaction : ITransactionHost
         return answer;
     }
 
-    public async ValueTask<IAsyncEnumerable<SqlAnswer>> StreamAsync(SqlRequest request, CancellationToken cancellation)
+    public ValueTask<IAsyncEnumerable<SqlAnswer>> StreamAsync(SqlRequest request, CancellationToken cancellation)
     {
-        byte[] statements = SqlCommandCodec.Encode(request with { User = null });
-        var first = AnswerPart.Read(
-            HasBegun || !IsOpen
-                ? await CallAsync(RemoteCallKind.Stream, statements, cancellation)
-                : await BeginAsync(statements, cancellation)
-        );
+        byte[] statements = Encode(request);
+        return HasBegun || !IsOpen
+            ? CallAsync(RemoteCallKind.Stream, statements, static (self, part) => self.ReadAsync(part), cancellation)
+            : BeginStreamAsync(statements, cancellation);
+    }
+
+    private async ValueTask<IAsyncEnumerable<SqlAnswer>> BeginStreamAsync(
+        byte[] statements,
+        CancellationToken cancellation
+    ) => ReadAsync(await BeginAsync(statements, cancellation));
+
+    private IAsyncEnumerable<SqlAnswer> ReadAsync(ReadOnlyMemory<byte> firstPart)
+    {
+        var first = AnswerPart.Read(firstPart);
         if (SqlAnswerCodec.IsRefused(first.Bytes.Span))
         {
             (IsOpen, WhyBroken) = (false, SqlAnswerCodec.Decode(first.Bytes).Refusal);
         }
 
-        return new RemoteAnswer(_query, first).ReadAsync(CancellationToken.None);
+        return RemoteAnswer.ReadAsync(_query, first);
     }
+
+    private static byte[] Encode(SqlRequest request) =>
+        SqlCommandCodec.Encode(request.User is null ? request : request with { User = null });
 
     public async ValueTask<LogIndex?> CommitAsync(WriteOptions options, CancellationToken cancellation)
     {
@@ -332,9 +342,16 @@ internal sealed class RemoteTransaction : ITransactionHost
         }
     }
 
-    private async ValueTask<ReadOnlyMemory<byte>> CallAsync(
+    private ValueTask<ReadOnlyMemory<byte>> CallAsync(
         RemoteCallKind kind,
         ReadOnlyMemory<byte> body,
+        CancellationToken cancellation
+    ) => CallAsync(kind, body, static (_, payload) => payload, cancellation);
+
+    private async ValueTask<T> CallAsync<T>(
+        RemoteCallKind kind,
+        ReadOnlyMemory<byte> body,
+        Func<RemoteTransaction, ReadOnlyMemory<byte>, T> decode,
         CancellationToken cancellation
     )
     {
@@ -376,7 +393,7 @@ internal sealed class RemoteTransaction : ITransactionHost
         {
             // Only the write lock moves a transaction to a later snapshot.
             BeganAt = _options.UsesWriteLock ? LogIndex.Max(BeganAt, result.Applied) : BeganAt;
-            return answer;
+            return decode(this, answer);
         }
 
         if (!isOpen)

@@ -41,20 +41,8 @@ public sealed record SqlStream(IAsyncEnumerable<SqlAnswer> Pieces, LogIndex Appl
         CallerContext.Leave();
         ArgumentNullException.ThrowIfNull(ask);
         ArgumentNullException.ThrowIfNull(query);
-        byte[] encoded = SqlQueryCodec.Encode(query.Asker is null ? query : query with { Asker = null });
-        QueryResult read = await ask(
-            new RemoteCall(RemoteCallKind.Read, 0, 0, 0, encoded).Encode(),
-            consistency,
-            cancellation
-        );
-        ReadOnlyMemory<byte> first = RemoteCall.ReadAnswer(read.Answer, out SqlFailure? failure, out _);
-        if (failure is not null)
-        {
-            throw new ReadFailedException(RejectReason.Overloaded, failure.Message);
-        }
-
-        var answer = new RemoteAnswer(ask, AnswerPart.Read(first));
-        return Of(answer.ReadAsync(CancellationToken.None), read.Applied);
+        QueryResult read = await ask(RemoteAnswer.EncodeRead(query), consistency, cancellation);
+        return Of(RemoteAnswer.ReadAsync(ask, RemoteAnswer.ReadFirstPart(read.Answer)), read.Applied);
     }
 
     /// <summary>Creates a stream that never waits on its consumer's context.</summary>

@@ -144,6 +144,12 @@ public sealed class SqlTransaction : IAsyncDisposable
         return SqlStream.Of(await _host.StreamAsync(request, cancellation), BeganAt);
     }
 
+    /// <summary>Like <see cref="StreamAsync"/>, for a caller that has left the application's context.</summary>
+    internal ValueTask<IAsyncEnumerable<SqlAnswer>> StreamChunksAsync(
+        SqlRequest request,
+        CancellationToken cancellation
+    ) => _host.StreamAsync(request, cancellation);
+
     /// <summary>Commits the transaction.</summary>
     /// <param name="options">
     /// The timeout and session. Without a session, the commit is resent if the response is lost. A remote transaction

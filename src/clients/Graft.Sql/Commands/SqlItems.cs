@@ -16,16 +16,18 @@ internal static class SqlItems
     {
         int size = SqlByteWriter.SizeOf(statements.Count);
         SqlStatement? previous = null;
-        foreach (SqlStatement statement in statements)
+        for (int item = 0; item < statements.Count; item++)
         {
+            SqlStatement statement = statements[item];
             size = checked(size + SqlByteWriter.SizeOfBlob(NewText(statement, ref previous)?.TextBytes ?? 0));
             size +=
                 (hasRowCounts ? SqlByteWriter.SizeOf(NumberOf(statement.ExpectedRowCount)) : 0)
                 + SqlByteWriter.SizeOf(statement.Parameters.Count + (connection is null ? 0 : 1))
                 + (connection is null ? 0 : ConnectionParameter.SizeOf(connection));
             connection = null;
-            foreach (SqlParameter parameter in statement.Parameters)
+            for (int at = 0; at < statement.Parameters.Count; at++)
             {
+                SqlParameter parameter = statement.Parameters[at];
                 size = checked(
                     size + SqlByteWriter.SizeOfText(parameter.Name ?? "") + SqlByteWriter.SizeOfValue(parameter.Value)
                 );
@@ -45,8 +47,9 @@ internal static class SqlItems
     {
         writer.WriteNumber(statements.Count);
         SqlStatement? previous = null;
-        foreach (SqlStatement statement in statements)
+        for (int item = 0; item < statements.Count; item++)
         {
+            SqlStatement statement = statements[item];
             if (NewText(statement, ref previous) is { } text)
             {
                 text.WriteText(writer);
@@ -68,8 +71,9 @@ internal static class SqlItems
                 connection = null;
             }
 
-            foreach (SqlParameter parameter in statement.Parameters)
+            for (int at = 0; at < statement.Parameters.Count; at++)
             {
+                SqlParameter parameter = statement.Parameters[at];
                 writer.WriteText(parameter.Name ?? "");
                 writer.WriteValue(parameter.Value);
             }

@@ -84,9 +84,9 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     {
         get
         {
-            foreach (SqlStatement statement in Statements)
+            for (int item = 0; item < Statements.Count; item++)
             {
-                if (statement.ExpectedRowCount is not null)
+                if (Statements[item].ExpectedRowCount is not null)
                 {
                     return true;
                 }

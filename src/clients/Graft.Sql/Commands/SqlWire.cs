@@ -162,9 +162,12 @@ internal static class SqlWire
     /// </param>
     public static byte[] QueryFrom(string user, string address, ReadOnlySpan<byte> query)
     {
-        using var writer = new SqlByteWriter();
+        using var writer = new SqlByteWriter(
+            2 + SqlByteWriter.SizeOfText(user) + SqlByteWriter.SizeOfText(address) + query.Length
+        );
         SqlQueryCodec.WriteFrom(writer, user, address);
-        return [.. writer.Written, .. query];
+        query.CopyTo(writer.Take(query.Length));
+        return writer.TakeArray();
     }
 
     /// <summary>Returns a command's result, provided that the result belongs to the given account.</summary>

@@ -94,11 +94,12 @@ internal sealed class ConnectionMemory
             sent[0] = sent[0] with { Parameters = [.. sent[0].Parameters, application] };
         }
 
-        ConnectionState state = State with { Future = Future, MayEnd = MayEnd };
+        ConnectionState state =
+            (State.Future, State.MayEnd) == (Future, MayEnd) ? State : State with { Future = Future, MayEnd = MayEnd };
         state =
-            !isFirst ? state with { Temporary = null }
-            : isInTransaction ? state
-            : state.For(sent);
+            state.Temporary is null || (isFirst && isInTransaction) ? state
+            : isFirst ? state.For(sent)
+            : state with { Temporary = null };
         return new ConnectionRequest(statements, sent, state, isInTransaction);
     }
 
@@ -133,8 +134,14 @@ internal sealed class ConnectionMemory
         if (answer.Connection is { } returnedState && (request.IsInTransaction || !returnedState.IsUnchanged))
         {
             // A call that changed nothing may follow one whose last chunk, and so its state, was never read.
-            answer = answer with { Connection = returnedState with { IsUnchanged = false } };
-            State = State.After(answer);
+            State = State.After(
+                returnedState.IsUnchanged
+                    ? answer with
+                    {
+                        Connection = returnedState with { IsUnchanged = false },
+                    }
+                    : answer
+            );
         }
     }
 }

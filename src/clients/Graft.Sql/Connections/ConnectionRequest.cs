@@ -5,7 +5,7 @@ namespace Graft.Sqlite;
 /// <param name="Sent">The statements to send.</param>
 /// <param name="State">The state to send.</param>
 /// <param name="IsInTransaction">Whether the statements run in an interactive transaction.</param>
-internal sealed record ConnectionRequest(
+internal readonly record struct ConnectionRequest(
     IReadOnlyList<ConnectionStatement> Statements,
     SqlStatement[] Sent,
     ConnectionState State,

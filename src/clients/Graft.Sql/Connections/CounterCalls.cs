@@ -13,12 +13,9 @@ internal static class CounterCalls
     {
         for (int item = 0; item < statements.Count && counters != CounterFunctions.None; item++)
         {
-            foreach ((CounterFunctions function, Range range) in Find(statements[item], out byte[] sql))
+            if (Find(statements[item], counters) is { } call)
             {
-                if (counters.HasFlag(function))
-                {
-                    return (item, Encoding.UTF8.GetString(sql.AsSpan(range)));
-                }
+                return (item, call);
             }
 
             counters &= ~SetBy(statements[item].Info);
@@ -33,18 +30,21 @@ internal static class CounterCalls
         : statement.ChangesRows ? CounterFunctions.Changes
         : CounterFunctions.None;
 
-    private static List<(CounterFunctions, Range)> Find(ConnectionStatement statement, out byte[] sql)
+    private static string? Find(ConnectionStatement statement, CounterFunctions counters)
     {
         string text = statement.Statement.Sql;
-        bool mayCall =
-            text.Contains("changes", StringComparison.OrdinalIgnoreCase)
-            || text.Contains("last_insert_rowid", StringComparison.OrdinalIgnoreCase);
-        sql = mayCall ? Encoding.UTF8.GetBytes(text) : [];
+        if (
+            !text.Contains("changes", StringComparison.OrdinalIgnoreCase)
+            && !text.Contains("last_insert_rowid", StringComparison.OrdinalIgnoreCase)
+        )
+        {
+            return null;
+        }
 
         // A schema stores its SQL and evaluates a call on every use. The exception is CREATE TABLE … AS.
         bool isStored = statement.Info.Keyword is "CREATE" or "ALTER";
         bool isTable = false;
-        var calls = new List<(CounterFunctions, Range)>();
+        byte[] sql = Encoding.UTF8.GetBytes(text);
         var tokens = new SqlCursor(sql);
         while (tokens.Next())
         {
@@ -57,12 +57,12 @@ internal static class CounterCalls
                 : tokens.Is("total_changes"u8) ? CounterFunctions.TotalChanges
                 : CounterFunctions.None;
             SqlCursor end = tokens;
-            if (function != CounterFunctions.None && end.Next() && end.Skip("("u8) && end.Is(")"u8))
+            if ((function & counters) != CounterFunctions.None && end.Next() && end.Skip("("u8) && end.Is(")"u8))
             {
-                calls.Add((function, tokens.Start..end.End));
+                return Encoding.UTF8.GetString(sql.AsSpan(tokens.Start..end.End));
             }
         }
 
-        return calls;
+        return null;
     }
 }

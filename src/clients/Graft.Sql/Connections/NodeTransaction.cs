@@ -100,7 +100,22 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
             }
 
             _postponed.Clear();
-            SqlResponse response = await RunAsync(statements, options, cancellation);
+
+            // The node itself runs statements with expected row counts atomically, and doesn't stream their results.
+            bool hasRowCounts = ExpectsRowCounts(statements);
+            bool isAtomic =
+                !hasRowCounts && options.HasFlag(ExecutionOptions.AtomicInTransaction) && statements.Count > 1;
+            SqlResponse response = await CallAsync(
+                isAtomic ? [Save, .. statements, Release] : statements,
+                isStreamed: !hasRowCounts && !isAtomic && options.HasFlag(ExecutionOptions.Streamed),
+                cancellation
+            );
+            if (isAtomic || response.Rest is not null)
+            {
+                response = isAtomic ? response.Slice(1, statements.Count) : response;
+                await FinishCallAsync(statements, response, isAtomic, cancellation);
+            }
+
             if (response.First.Refusal is { } refusal)
             {
                 await response.DiscardAsync();
@@ -256,25 +271,13 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
             TimeLimit = memory.TimeLimitFor(backend),
         };
 
-    private async ValueTask<SqlResponse> RunAsync(
+    private async ValueTask FinishCallAsync(
         IReadOnlyList<ConnectionStatement> statements,
-        ExecutionOptions options,
+        SqlResponse response,
+        bool isAtomic,
         CancellationToken cancellation
     )
     {
-        if (ExpectsRowCounts(statements))
-        {
-            return await CallAsync(statements, isStreamed: false, cancellation);
-        }
-
-        bool isAtomic = options.HasFlag(ExecutionOptions.AtomicInTransaction) && statements.Count > 1;
-        SqlResponse response = isAtomic
-            ? (await CallAsync([Save, .. statements, Release], isStreamed: false, cancellation)).Slice(
-                1,
-                statements.Count
-            )
-            : await CallAsync(statements, options.HasFlag(ExecutionOptions.Streamed), cancellation);
-
         // After any failure that the client sees from here on, a commit must not keep the statements' effects.
         response.Rest?.OnLost = RollbackAsync;
         try
@@ -292,8 +295,6 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
                 // Fetch the state, which otherwise arrives at the end of a response that may never be read.
                 await CallAsync([Nothing], isStreamed: false, cancellation);
             }
-
-            return response;
         }
         catch
         {
@@ -313,7 +314,13 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
         PragmaFlags wantedKeys = memory.Pragmas & Keys;
         PragmaFlags nodeKeys = (_applied?.Pragmas ?? memory.Pragmas) & Keys;
         ConnectionRequest prepared = memory.Prepare(statements, isInTransaction: true, isFirst: _applied is null);
-        ConnectionState state = prepared.State with { Pragmas = (prepared.State.Pragmas & ~Keys) | nodeKeys };
+        ConnectionState state =
+            nodeKeys == wantedKeys
+                ? prepared.State
+                : prepared.State with
+                {
+                    Pragmas = (prepared.State.Pragmas & ~Keys) | nodeKeys,
+                };
 
         // In a transaction, the first error stops the request but keeps the effects of the earlier statements.
         var request = new SqlRequest(prepared.Sent)
@@ -323,7 +330,11 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
             Connection = _applied == (state.Pragmas, state.Future, state.MayEnd) ? null : state,
         };
         SqlResponse response = isStreamed
-            ? await ReadAsync(await _open!.StreamAsync(request, cancellation))
+            ? (await _open!.StreamChunksAsync(request, cancellation)) switch
+            {
+                WholeAnswer whole => new SqlResponse(whole.Answer),
+                var chunks => await ReadAsync(SqlStream.Of(chunks, _open.BeganAt)),
+            }
             : new SqlResponse(await _open!.ExecuteAsync(request, AnswerBytesMax, cancellation));
         if (ConnectionMemory.FindIgnoredState(response, "the transaction was rolled back") is { } ignored)
         {

@@ -24,6 +24,7 @@ internal sealed class CallConnection : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, PendingCall> _pending = [];
     private readonly DeadlineTimer _deadlines;
+    private readonly Action<object?, CancellationToken> _abandon;
     private readonly Task _loop;
     private readonly bool _isBlocking = BlockingContext.IsCurrent;
     private ulong _lastAnsweredPosition;
@@ -31,7 +32,7 @@ internal sealed class CallConnection : IAsyncDisposable
     private ulong _lastPing;
     private long _lastReceivedAt;
     private bool _isSilent;
-    private string? _closeReason;
+    private volatile string? _closeReason;
 
     private CallConnection(CallConnectionOptions options, NodeAddress address, Dialed dialed, TimeProvider time)
     {
@@ -46,6 +47,7 @@ internal sealed class CallConnection : IAsyncDisposable
             options.PingInterval
         );
         _deadlines = new DeadlineTimer(time, ExpireCalls);
+        _abandon = (call, token) => Abandon(((PendingCall)call!).Id, new OperationCanceledException(token));
         _loop = RunAsync();
     }
 
@@ -58,16 +60,7 @@ internal sealed class CallConnection : IAsyncDisposable
     /// <summary>
     /// Gets the reason that the connection closed, as a sentence, or null while the connection is open.
     /// </summary>
-    public string? WhyClosed
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _closeReason;
-            }
-        }
-    }
+    public string? WhyClosed => _closeReason;
 
     /// <summary>Connects and performs the handshake.</summary>
     /// <exception cref="HelloRefusedException">
@@ -211,14 +204,14 @@ internal sealed class CallConnection : IAsyncDisposable
         }
 
         cancellation.ThrowIfCancellationRequested();
-        (ulong id, PendingCall call) = Enqueue(method, group, body.Span, timeout, extension, hops, onItem);
+        PendingCall call = Enqueue(method, group, body.Span, timeout, extension, hops, onItem);
         if (_isBlocking)
         {
             // The caller is about to wait, so waking the write loop would only delay the request.
             _ = _outbox.FlushHereAsync(_dialed.Connection.Output, Volatile.Read(ref _lastAnsweredPosition));
         }
 
-        call.Cancellation = cancellation.CanBeCanceled ? AbandonOnCancel(id, cancellation) : default;
+        call.Cancellation = cancellation.UnsafeRegister(_abandon, call);
         return call.Task;
     }
 
@@ -233,7 +226,7 @@ internal sealed class CallConnection : IAsyncDisposable
         await _deadlines.DisposeAsync();
     }
 
-    private (ulong Id, PendingCall Call) Enqueue(
+    private PendingCall Enqueue(
         ushort method,
         GroupId group,
         ReadOnlySpan<byte> body,
@@ -270,10 +263,13 @@ internal sealed class CallConnection : IAsyncDisposable
             }
 
             // Register under the same lock as the send, because the response may arrive before the next line runs.
-            var call = new PendingCall(position, timeout, _deadlines.After(timeout), onItem) { Extension = extension };
+            var call = new PendingCall(id, position, timeout, _deadlines.After(timeout), onItem)
+            {
+                Extension = extension,
+            };
             _pending.Add(id, call);
             _deadlines.Set(call.Deadline);
-            return (id, call);
+            return call;
         }
     }
 
@@ -304,7 +300,7 @@ internal sealed class CallConnection : IAsyncDisposable
     private void Extend(ulong id, PendingCall call, string message)
     {
         long deadline = call.Deadline + (long)(call.Extension.TotalSeconds * _time.TimestampFrequency);
-        var extended = new PendingCall(call.Position, call.Timeout + call.Extension, deadline, call.OnItem);
+        var extended = new PendingCall(id, call.Position, call.Timeout + call.Extension, deadline, call.OnItem);
         lock (_gate)
         {
             if (_pending.GetValueOrDefault(id) != call)
@@ -320,13 +316,10 @@ internal sealed class CallConnection : IAsyncDisposable
 
         async Task<CallReply> WaitAsync(CancellationToken cancellation)
         {
-            using CancellationTokenRegistration cancelled = AbandonOnCancel(id, cancellation);
+            using CancellationTokenRegistration cancelled = cancellation.UnsafeRegister(_abandon, extended);
             return await extended.Task;
         }
     }
-
-    private CancellationTokenRegistration AbandonOnCancel(ulong id, CancellationToken cancellation) =>
-        cancellation.UnsafeRegister(_ => Abandon(id, new OperationCanceledException(cancellation)), null);
 
     private void Abandon(ulong id, Exception exception)
     {

@@ -3,18 +3,26 @@ using System.Threading.Tasks.Sources;
 namespace Graft.Network;
 
 /// <summary>A request awaiting a response. Completes exactly once, with whichever outcome comes first.</summary>
+/// <param name="id">The request ID, unique within its connection.</param>
 /// <param name="position">
 /// The end offset of the request in the outgoing stream; see <see cref="Outbox.TakenPosition"/>.
 /// </param>
 /// <param name="timeout">The caller's timeout.</param>
 /// <param name="deadline">The deadline, as a timestamp.</param>
 /// <param name="onItem">Receives items pushed before the response.</param>
-internal sealed class PendingCall(ulong position, TimeSpan timeout, long deadline, Action<ReadOnlyMemory<byte>>? onItem)
-    : IValueTaskSource<CallReply>
+internal sealed class PendingCall(
+    ulong id,
+    ulong position,
+    TimeSpan timeout,
+    long deadline,
+    Action<ReadOnlyMemory<byte>>? onItem
+) : IValueTaskSource<CallReply>
 {
     private ManualResetValueTaskSourceCore<CallReply> _source = new() { RunContinuationsAsynchronously = true };
     private CallReply _reply;
     private Exception? _failure;
+
+    internal ulong Id { get; } = id;
 
     internal ulong Position { get; } = position;
 

@@ -42,6 +42,9 @@ internal sealed class ResponseBatcher(Outbox outbox, TimeProvider time)
 
     // Only the connection's read loop uses this field.
     private Batch? _collecting;
+
+    // An empty batch that no thread uses any longer.
+    private Batch? _spare;
     private long _pausedUntil = long.MinValue;
 
     /// <summary>Whether the current thread has resumed the caller of a response that arrived alone.</summary>
@@ -68,7 +71,7 @@ internal sealed class ResponseBatcher(Outbox outbox, TimeProvider time)
 
         if (_collecting is null || !InlineWork.Has(_collecting))
         {
-            _collecting = new Batch(this);
+            _collecting = Interlocked.Exchange(ref _spare, null) ?? new Batch(this);
             InlineWork.TryAdd((ILongWork)_collecting);
         }
 
@@ -93,14 +96,22 @@ internal sealed class ResponseBatcher(Outbox outbox, TimeProvider time)
 
     private void Run(Batch batch)
     {
-        long start = time.GetTimestamp();
-        if (batch.Count == 1 || start < Volatile.Read(ref _pausedUntil))
+        if (batch.Count == 1)
         {
-            _isResumedAlone = batch.Count == 1;
+            PendingCall only = batch.Take()!;
+            Volatile.Write(ref _spare, batch);
+            _isResumedAlone = true;
+            only.ResumeHere();
+            _isResumedAlone = false;
+            return;
+        }
+
+        long start = time.GetTimestamp();
+        if (start < Volatile.Read(ref _pausedUntil))
+        {
             PendingCall? first = batch.Take();
             batch.PassOn();
             first?.ResumeHere();
-            _isResumedAlone = false;
             return;
         }
 

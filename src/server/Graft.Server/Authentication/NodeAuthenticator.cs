@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
 using Graft.Consensus;
@@ -27,6 +28,9 @@ internal sealed class NodeAuthenticator(
 
     // Roughly how long a new cluster takes to agree on a SQLite version.
     private static readonly TimeSpan AgreementPause = TimeSpan.FromMilliseconds(50);
+
+    // Saves parsing a connection's address for each of its queries.
+    private static readonly ConditionalWeakTable<Hello, string> AddressKeys = [];
 
     /// <summary>The permissions of an operator.</summary>
     internal static readonly AccountRights All = AccountRights.None with { IsAdministrator = true };
@@ -370,7 +374,8 @@ internal sealed class NodeAuthenticator(
             SqlWire.IsQueryForAdministrators(query.Span) ? RequiredPermission.Administrator : RequiredPermission.Reading
         );
         ReadOnlyMemory<byte> limited = UserOf(who, query.Span) is { } user ? SqlWire.QueryAs(user, query.Span) : query;
-        return SharesReaders ? SqlWire.QueryFrom(who.Name, AddressKeyOf(caller.RemoteName), limited.Span) : limited;
+        string address = AddressKeys.GetOrAdd(caller, static hello => AddressKeyOf(hello.RemoteName));
+        return SharesReaders ? SqlWire.QueryFrom(who.Name, address, limited.Span) : limited;
     }
 
     // A transaction's commit is authorized like any write, so its statements must run with the same permissions.

@@ -165,7 +165,7 @@ public sealed class ResponseBatcherTests
             _output.Writing ??= _outbox.RunAsync(_output);
             PendingCall[] calls =
             [
-                .. Enumerable.Range(0, count).Select(static _ => new PendingCall(0, default, 0, null)),
+                .. Enumerable.Range(0, count).Select(static _ => new PendingCall(0, 0, default, 0, null)),
             ];
             Task<bool>[] started = [.. calls.Select(CallAsync)];
             using (InlineWork.ServeEvent())
