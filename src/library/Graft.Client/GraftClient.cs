@@ -244,6 +244,14 @@ public sealed class GraftClient : IAsyncDisposable
         CancellationToken cancellation = default
     ) => _reads.ReadAsync(new ReadCall(consistency, query), Begin(timeout, cancellation), cancellation);
 
+    /// <summary>Like <see cref="QueryAsync"/>, for an encoded <c>RemoteCall</c> of a SQL client.</summary>
+    internal ValueTask<QueryResult> CallSqlAsync(
+        ReadOnlyMemory<byte> call,
+        ReadConsistency consistency,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    ) => _reads.ReadAsync(new ReadCall(consistency, call) { IsSql = true }, Begin(timeout, cancellation), cancellation);
+
     /// <summary>
     /// Waits until the group has a leader that is confirmed by a quorum, and a node has applied everything committed by
     /// then.

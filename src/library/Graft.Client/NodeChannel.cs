@@ -153,18 +153,20 @@ internal sealed class NodeChannel : IAsyncDisposable
 
     /// <inheritdoc cref="CallConnection.CallWithExtensionAsync"/>
     internal ValueTask<CallReply> ReadAsync(
+        bool isSql,
         ReadOnlyMemory<byte> body,
         TimeSpan timeout,
         TimeSpan extension,
         CancellationToken cancellation
     ) =>
         _lines.Current.CallWithExtensionAsync(
-            CallMethod.Read,
+            isSql
+                ? static node => (node.Features & WireFeatures.SqlCalls) != 0 ? CallMethod.Sql : CallMethod.Read
+                : static _ => CallMethod.Read,
             _nodes.Group.Id,
             body,
             timeout,
             extension,
-            hops: 0,
             cancellation
         );
 

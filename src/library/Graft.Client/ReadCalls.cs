@@ -38,7 +38,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         Task<CallReply> outcome;
         try
         {
-            CallReply reply = await AttemptAsync(line, body, deadline, cancellation);
+            CallReply reply = await AttemptAsync(line, call.IsSql, body, deadline, cancellation);
             if (TryAccept(line, reply, out QueryResult result))
             {
                 if (call.Consistency.IsConfirmedByLeader)
@@ -94,7 +94,9 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
                     try
                     {
                         (Attempt? made, first) = (first, null);
-                        reply = made is null ? await AttemptAsync(line, body, deadline, ended) : await made.Outcome;
+                        reply = made is null
+                            ? await AttemptAsync(line, call.IsSql, body, deadline, ended)
+                            : await made.Outcome;
                     }
                     catch (CallException failure)
                     {
@@ -215,6 +217,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
 
     private ValueTask<CallReply> AttemptAsync(
         NodeChannel line,
+        bool isSql,
         byte[] body,
         Deadline deadline,
         CancellationToken cancellation
@@ -228,7 +231,7 @@ internal sealed class ReadCalls(ClientOptions options, Nodes nodes, LeaderCalls 
         }
 
         timeout = timeout < left ? timeout : left;
-        return line.ReadAsync(body, timeout, extension: left - timeout, cancellation);
+        return line.ReadAsync(isSql, body, timeout, extension: left - timeout, cancellation);
     }
 
     private bool TryAccept(NodeChannel line, CallReply reply, out QueryResult result)

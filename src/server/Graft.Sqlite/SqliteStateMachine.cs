@@ -323,36 +323,40 @@ public sealed partial class SqliteStateMachine : IDiskStateMachine, IMachineStop
         );
 
     /// <inheritdoc/>
-    public ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation) =>
-        AnswerAsync(query, new QueryContext(), cancellation);
+    public async ValueTask<ReadOnlyMemory<byte>> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellation)
+    {
+        CallerContext.Leave();
+        return await AnswerAsync(query, new QueryContext(), cancellation);
+    }
 
-    private async ValueTask<ReadOnlyMemory<byte>> AnswerAsync(
+    private ValueTask<ReadOnlyMemory<byte>> AnswerAsync(
         ReadOnlyMemory<byte> query,
         QueryContext context,
         CancellationToken cancellation
     )
     {
-        CallerContext.Leave();
         Named.ThrowIfRetired();
         query = SqlQueryCodec.ReadFrom(query, out QueryPrincipal asker);
         if (SqlQueryCodec.ReadAs(query, out string? user) is var own && SqlQueryCodec.IsForTransaction(own.Span))
         {
-            return await Remote.HandleAsync(own[2..], asker, user, context, cancellation);
+            return Remote.HandleAsync(own[2..], asker, user, context, cancellation);
         }
 
         if (ChangeQuery.Is(own.Span))
         {
-            return await AnswerSubscriberAsync(own, asker, user, cancellation);
+            return ToMemoryAsync(AnswerSubscriberAsync(own, asker, user, cancellation));
         }
 
         if (!SqlQueryCodec.IsForAccounts(query.Span))
         {
-            return await _services.Queries.RunAsync(SqlQueryCodec.ForReader(query, asker), context, cancellation);
+            return _services.Queries.RunAsync(SqlQueryCodec.ForReader(query, asker), context, cancellation);
         }
 
         return KnowsAccounts
-            ? AccountCodec.Encode(Accounts)
+            ? new(AccountCodec.Encode(Accounts))
             : throw new SqliteException(ResultCode.Corrupt, "This node can't read the database's accounts.");
+
+        static async ValueTask<ReadOnlyMemory<byte>> ToMemoryAsync(ValueTask<byte[]> result) => await result;
     }
 
     /// <summary>

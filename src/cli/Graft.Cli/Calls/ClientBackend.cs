@@ -53,14 +53,15 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
         {
             query = query with { TimeMax = run.LongTimeout, RowsMax = int.MaxValue, AnswerBytesMax = int.MaxValue };
             return await SqlResponse.ReadAsync(
-                await SqlStream.ReadAsync(AskAsync, query, Consistency, cancellation),
+                await SqlStream.ReadAsync(CallAsync, query, Consistency, cancellation),
                 cancellation
             );
         }
 
-        QueryResult result = await AskAsync(
+        QueryResult result = await client.QueryAsync(
             SqlWire.Encode(query with { TimeMax = run.Timeout }),
             Consistency,
+            CallTimeout,
             cancellation
         );
         return new SqlResponse(StateMachineResponse.OfDatabase(result.Answer));
@@ -83,7 +84,7 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
 
     public ValueTask<SqlTransaction> BeginAsync(SqlTransactionOptions options, CancellationToken cancellation) =>
         SqlTransaction.BeginAsync(
-            (query, level, cancel) => client.QueryAsync(query, level, TransactionTimeout, cancel),
+            (call, level, cancel) => client.CallSqlAsync(call, level, TransactionTimeout, cancel),
             async (command, cancel) =>
             {
                 WriteResult written = await RunningWrites.AwaitAsync(
@@ -102,11 +103,11 @@ internal sealed class ClientBackend(Invocation run, GraftClient client) : ISqlBa
             cancellation
         );
 
-    private ValueTask<QueryResult> AskAsync(
-        ReadOnlyMemory<byte> query,
+    private ValueTask<QueryResult> CallAsync(
+        ReadOnlyMemory<byte> call,
         ReadConsistency consistency,
         CancellationToken cancellation
-    ) => client.QueryAsync(query, consistency, CallTimeout, cancellation);
+    ) => client.CallSqlAsync(call, consistency, CallTimeout, cancellation);
 
     private async Task<WriteResult> SendAsync(byte[] command, TimeSpan timeout, CancellationToken cancellation)
     {

@@ -159,14 +159,14 @@ internal sealed class Cluster : IAsyncDisposable
         RecordResponse();
     }
 
-    /// <summary>Sends an encoded query that may run for the given time.</summary>
+    /// <summary>Sends an encoded <see cref="RemoteCall"/> that may run for the given time.</summary>
     /// <exception cref="GraftException">No node responded.</exception>
     internal ValueTask<QueryResult> QueryAsync(
         ReadOnlyMemory<byte> query,
         ReadConsistency level,
         TimeSpan timeout,
         CancellationToken cancellation
-    ) => _client.QueryAsync(query, level, ForRead(timeout), cancellation);
+    ) => _client.CallSqlAsync(query, level, ForRead(timeout), cancellation);
 
     /// <summary>Executes statements as a replicated write that is applied at most once.</summary>
     /// <param name="request">The statements.</param>
@@ -204,7 +204,7 @@ internal sealed class Cluster : IAsyncDisposable
     ) =>
         await SqlTransaction.BeginAsync(
             (query, level, cancel) =>
-                _client.QueryAsync(
+                _client.CallSqlAsync(
                     query,
                     level,
                     level.Kind == ReadConsistencyKind.Local ? timeout() : ForRead(timeout()),

@@ -16,8 +16,8 @@ internal sealed class CallLine : IAsyncDisposable
     private readonly Func<Task<CallConnection>> _open;
     private readonly string _name;
     private readonly TimeProvider _time;
-    private Task<CallConnection>? _opened;
-    private bool _isDisposed;
+    private volatile Task<CallConnection>? _opened;
+    private volatile bool _isDisposed;
 
     /// <summary>Creates a channel. No connection is opened until the first call.</summary>
     /// <param name="open">
@@ -34,16 +34,7 @@ internal sealed class CallLine : IAsyncDisposable
     }
 
     /// <summary>Whether the channel currently has an open connection.</summary>
-    public bool IsOpen
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _opened is not null && IsUp(_opened);
-            }
-        }
-    }
+    public bool IsOpen => _opened is { } opened && IsUp(opened);
 
     /// <inheritdoc cref="CallConnection.CallAsync(ushort, GroupId, ReadOnlyMemory{byte}, TimeSpan, byte,
     /// Action{ReadOnlyMemory{byte}}, CancellationToken)" path="/*[not(self::param)]"/>
@@ -53,17 +44,39 @@ internal sealed class CallLine : IAsyncDisposable
     /// <param name="timeout">The timeout for the whole call, including connecting.</param>
     /// <param name="hops">The number of times the request has been forwarded, including this time.</param>
     /// <param name="cancellation">Cancels the wait. Does not undo the call's effects.</param>
-    public ValueTask<CallReply> CallAsync(
+    public async ValueTask<CallReply> CallAsync(
         ushort method,
         GroupId group,
         ReadOnlyMemory<byte> body,
         TimeSpan timeout,
         byte hops,
         CancellationToken cancellation
-    ) => ConnectAndCallAsync(method, group, body, timeout, TimeSpan.Zero, hops, cancellation);
+    )
+    {
+        CallerContext.Leave();
+        (CallConnection connection, TimeSpan left) = await ConnectAsync(timeout, cancellation);
+        return await CallOnAsync(connection, method, group, body, left, TimeSpan.Zero, hops, cancellation);
+    }
 
-    /// <inheritdoc cref="CallConnection.CallWithExtensionAsync"/>
+    /// <summary>
+    /// Like <see cref="CallConnection.CallWithExtensionAsync"/>. The method depends on the handshake, because the
+    /// server may have been replaced by another release since the last connection.
+    /// </summary>
     internal ValueTask<CallReply> CallWithExtensionAsync(
+        Func<Welcome, ushort> method,
+        GroupId group,
+        ReadOnlyMemory<byte> body,
+        TimeSpan timeout,
+        TimeSpan extension,
+        CancellationToken cancellation
+    ) =>
+        FindOpen() is { } connection
+            ? CallOnAsync(connection, method(connection.Server), group, body, timeout, extension, hops: 0, cancellation)
+            : ConnectAndCallAsync(method, group, body, timeout, extension, cancellation);
+
+    // A caller that selects its group by name doesn't know the ID before the handshake.
+    private static ValueTask<CallReply> CallOnAsync(
+        CallConnection connection,
         ushort method,
         GroupId group,
         ReadOnlyMemory<byte> body,
@@ -72,30 +85,36 @@ internal sealed class CallLine : IAsyncDisposable
         byte hops,
         CancellationToken cancellation
     ) =>
-        FindOpen() is { } connection
-            ? connection.CallWithExtensionAsync(
-                method,
-                connection.Server.Group ?? group,
-                body,
-                timeout,
-                extension,
-                hops,
-                onItem: null,
-                cancellation
-            )
-            : ConnectAndCallAsync(method, group, body, timeout, extension, hops, cancellation);
+        connection.CallWithExtensionAsync(
+            method,
+            connection.Server.Group ?? group,
+            body,
+            timeout,
+            extension,
+            hops,
+            onItem: null,
+            cancellation
+        );
 
     private async ValueTask<CallReply> ConnectAndCallAsync(
-        ushort method,
+        Func<Welcome, ushort> method,
         GroupId group,
         ReadOnlyMemory<byte> body,
         TimeSpan timeout,
         TimeSpan extension,
-        byte hops,
         CancellationToken cancellation
     )
     {
         CallerContext.Leave();
+        (CallConnection opened, TimeSpan left) = await ConnectAsync(timeout, cancellation);
+        return await CallOnAsync(opened, method(opened.Server), group, body, left, extension, hops: 0, cancellation);
+    }
+
+    private async ValueTask<(CallConnection Connection, TimeSpan Left)> ConnectAsync(
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
         long began = _time.GetTimestamp();
         CallConnection connection;
         try
@@ -111,19 +130,9 @@ internal sealed class CallLine : IAsyncDisposable
             throw new CallNotSentException($"Cannot connect to {_name}. The channel was closed.");
         }
 
-        // A caller that selects its group by name doesn't know the ID before the handshake.
         TimeSpan left = timeout - _time.GetElapsedTime(began);
         return left > TimeSpan.Zero
-            ? await connection.CallWithExtensionAsync(
-                method,
-                connection.Server.Group ?? group,
-                body,
-                left,
-                extension,
-                hops,
-                onItem: null,
-                cancellation
-            )
+            ? (connection, left)
             : throw new CallNotSentException($"The call timed out during the handshake with {_name}.");
     }
 
@@ -176,13 +185,7 @@ internal sealed class CallLine : IAsyncDisposable
     }
 
 #pragma warning disable VSTHRD002 // The task has completed.
-    private CallConnection? FindOpen()
-    {
-        lock (_gate)
-        {
-            return !_isDisposed && _opened is not null && IsUp(_opened) ? _opened.Result : null;
-        }
-    }
+    private CallConnection? FindOpen() => !_isDisposed && _opened is { } opened && IsUp(opened) ? opened.Result : null;
 
     private static bool IsUp(Task<CallConnection> opened) =>
         opened.IsCompletedSuccessfully && opened.Result.WhyClosed is null;

@@ -21,4 +21,10 @@ internal readonly record struct CallReply(ushort Status, ReadOnlyMemory<byte> Bo
 
     /// <summary>Whether the handler left work running, which the server must cancel. Not sent to the caller.</summary>
     internal bool CancelsWork { get; init; }
+
+    /// <summary>
+    /// Whether the handler's thread should write the response itself, instead of waking the write loop. Not sent to the
+    /// caller.
+    /// </summary>
+    internal bool SendsAtOnce { get; init; }
 }

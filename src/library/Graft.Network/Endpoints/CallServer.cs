@@ -213,6 +213,7 @@ internal sealed class CallServer
         call.Cancellation.Dispose();
         int held = block.Length;
         block.Release();
+        using InlineWork.Gathering sending = reply.SendsAtOnce ? InlineWork.Gather() : default;
         if (!isWanted || TryRespond(call.Id, reply, request.Group, held))
         {
             Leave(request.Group, held);

@@ -42,10 +42,13 @@ internal static class WireFeatures
     /// </summary>
     internal const ulong CommandHistory = 256;
 
+    /// <summary>The node serves the method <c>CallMethod.Sql</c>.</summary>
+    internal const ulong SqlCalls = 512;
+
     /// <summary>The features of <see cref="OldestRelease"/>. A peer that lacks any of them is refused.</summary>
     internal const ulong Required =
         ReportsDurable | Fragments | BoundSessions | CommandContracts | Histories | LongCampaigns;
 
     /// <summary>All features that this build supports. It announces the required ones too, for 0.6.0.</summary>
-    internal const ulong All = Required | CommandHistory;
+    internal const ulong All = Required | CommandHistory | SqlCalls;
 }

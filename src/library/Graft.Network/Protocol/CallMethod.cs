@@ -173,4 +173,11 @@ internal static class CallMethod
     /// call this method.
     /// </summary>
     internal const ushort CompareResults = 48;
+
+    /// <summary>
+    /// Runs a SQL query or a step of a transaction, without the state machine's queue. Request: <see cref="ReadCall"/>
+    /// with a <c>RemoteCall</c>. Response: <see cref="ReadReply"/>. Authorized as <see cref="Read"/>, which a client
+    /// uses for the same request if the node lacks <see cref="WireFeatures.SqlCalls"/>.
+    /// </summary>
+    internal const ushort Sql = 49;
 }

@@ -2,7 +2,7 @@ using Graft.Consensus;
 
 namespace Graft.Network;
 
-/// <summary>The request body of <see cref="CallMethod.Read"/>.</summary>
+/// <summary>The request body of <see cref="CallMethod.Read"/> and <see cref="CallMethod.Sql"/>.</summary>
 /// <remarks>
 /// <code>
 /// level u8 · flags u8 (bit 0: a query follows) · age, 100 ns, varint · index varint · query: the rest
@@ -14,6 +14,9 @@ internal readonly record struct ReadCall(ReadConsistency Consistency, ReadOnlyMe
 {
     private const byte HasQuery = 1;
     private const int HeadMax = 2 + (2 * WireWriter.VarintBytesMax);
+
+    /// <summary>Whether the client prefers <see cref="CallMethod.Sql"/> for this request. Not encoded.</summary>
+    internal bool IsSql { get; init; }
 
     /// <summary>Serializes the request to its wire format.</summary>
     public byte[] Encode()

@@ -222,8 +222,8 @@ internal sealed partial class Applier : IThreadPoolWorkItem
         }
     }
 
-    /// <inheritdoc cref="ILockingStateMachine.UseOf"/>
-    internal QueryUse UseOf(PendingRead read) => _queries.UseOf(read);
+    /// <summary>Runs the queries. Other threads may use only the members that are documented as thread-safe.</summary>
+    internal MachineQueries Queries => _queries;
 
     /// <summary>Captures the state after everything submitted so far.</summary>
     /// <param name="isWithoutMachine">Whether this node is a witness.</param>

@@ -38,8 +38,8 @@ internal sealed class MachineQueries(
     }
 
     /// <inheritdoc cref="ILockingStateMachine.UseOf"/>
-    internal QueryUse UseOf(PendingRead read) =>
-        read.Query is { } query && machine is ILockingStateMachine locking ? locking.UseOf(query) : QueryUse.Ordinary;
+    internal QueryUse UseOf(ReadOnlyMemory<byte>? query) =>
+        query is { } bytes && machine is ILockingStateMachine locking ? locking.UseOf(bytes) : QueryUse.Ordinary;
 
     /// <summary>
     /// Returns the index of the committed state, if it includes an entry and the current thread may read it without
@@ -54,22 +54,12 @@ internal sealed class MachineQueries(
             ? readable
             : null;
 
-    /// <summary>
-    /// Starts a read on this thread if it needs no commit, or is a call of an open transaction. Thread-safe.
-    /// </summary>
+    /// <summary>Starts a read on this thread if it needs no commit. Thread-safe.</summary>
     /// <param name="read">The read.</param>
     /// <param name="reported">The last entry that has been reported as applied.</param>
     /// <returns>False if the read must be queued.</returns>
     internal bool TryStartAtOnce(PendingRead read, LogIndex reported)
     {
-        if (read is { IsServed: true, Level: ReadConsistencyKind.Local } && UseOf(read) == QueryUse.InTransaction)
-        {
-            // Shutdown ends the transactions, instead of waiting for their calls.
-            bool hasBegun = queue.TryBeginAtOnce(read);
-            _ = hasBegun ? AnswerConcurrentlyAsync(read) : null;
-            return hasBegun;
-        }
-
         // An application's callback must start between two batches of commands.
         if (
             read is { Visit: not null } or { IsServed: false, Ask: not null }
@@ -105,6 +95,42 @@ internal sealed class MachineQueries(
             host.ApplierFailed(violation);
         }
     }
+
+    /// <summary>Starts a SQL client's call on this thread, without the queue. Thread-safe.</summary>
+    /// <remarks>Pass the call's exception to <see cref="ToReadFailure"/>.</remarks>
+    internal ValueTask<ReadOnlyMemory<byte>> StartCallAsync(
+        ReadOnlyMemory<byte> query,
+        QueryContext context,
+        CancellationToken cancellationToken
+    ) =>
+        progress.ReadRefusal is { } cause
+            ? throw new ReadFailedException(RejectReason.ApplyHalted, cause.Message)
+            : QueryOwnAsync((ILockingStateMachine)machine, query, context, cancellationToken);
+
+    /// <summary>
+    /// Returns the error that a query's caller receives. Queries don't change state, so only an invariant violation
+    /// also fails the node.
+    /// </summary>
+    internal Exception ToReadFailure(Exception exception)
+    {
+        if (exception is InvariantViolationException violation)
+        {
+            host.ApplierFailed(violation);
+        }
+
+        return Describe(exception);
+    }
+
+    private static Exception Describe(Exception exception) =>
+        exception switch
+        {
+            OperationCanceledException or ReadFailedException => exception,
+            InvariantViolationException => new ReadFailedException(
+                RejectReason.Stopping,
+                $"This node has failed: {exception.Message}"
+            ),
+            _ => new QueryFailedException(exception),
+        };
 
     // Only Graft's SQLite state machine can implement the interface.
     private static ValueTask<ReadOnlyMemory<byte>> QueryOwnAsync(
@@ -180,7 +206,7 @@ internal sealed class MachineQueries(
             }
             else if (machine is ILockingStateMachine locking)
             {
-                var context = new QueryContext(applied) { Deadline = read.Deadline, Disconnected = read.Disconnected };
+                var context = new QueryContext(applied) { Deadline = read.Deadline };
                 ReadOnlyMemory<byte> result = await QueryOwnAsync(locking, query, context, read.Cancellation);
                 Complete(read, context.Applied, result);
             }
@@ -189,25 +215,13 @@ internal sealed class MachineQueries(
                 Complete(read, applied, await machine.QueryAsync(query, read.Cancellation));
             }
         }
-        catch (OperationCanceledException canceled)
-        {
-            read.TryFail(canceled);
-        }
-        catch (ReadFailedException remoteFailure)
-        {
-            // The query was served by another node's state machine and failed there.
-            read.TryFail(remoteFailure);
-        }
-        catch (InvariantViolationException violation)
-        {
-            read.TryFail(new ReadFailedException(RejectReason.Stopping, $"This node has failed: {violation.Message}"));
-            throw;
-        }
-#pragma warning disable CA1031 // Queries don't change state, so only the caller is affected.
         catch (Exception exception)
-#pragma warning restore CA1031
         {
-            read.TryFail(new QueryFailedException(exception));
+            read.TryFail(Describe(exception));
+            if (exception is InvariantViolationException)
+            {
+                throw;
+            }
         }
         finally
         {

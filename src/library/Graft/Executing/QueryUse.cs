@@ -1,14 +1,20 @@
 namespace Graft;
 
-/// <summary>How a query of an <see cref="ILockingStateMachine"/> relates to its transactions.</summary>
+/// <summary>
+/// Classifies a query of an <see cref="ILockingStateMachine"/>. All values but the first denote the calls of a remote
+/// SQL client.
+/// </summary>
 internal enum QueryUse
 {
     /// <summary>The query reads the committed state.</summary>
     Ordinary,
 
-    /// <summary>The query waits for the write lock, which orders it after the writes in flight.</summary>
+    /// <summary>The call reads the committed state, or continues a large result.</summary>
+    Reads,
+
+    /// <summary>The call waits for the write lock, which orders it after the writes in flight.</summary>
     TakesLock,
 
-    /// <summary>The query is a call of an open transaction, which has its own view of the state.</summary>
+    /// <summary>The call belongs to an open transaction, which has its own view of the state.</summary>
     InTransaction,
 }

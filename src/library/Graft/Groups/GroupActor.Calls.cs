@@ -245,8 +245,7 @@ internal sealed partial class GroupActor
         TimeSpan answerTime = default,
         Func<CancellationToken, ValueTask>? ask = null,
         bool isConfirmationOnly = false,
-        bool isServed = false,
-        CallRequest? call = null
+        bool isServed = false
     ) =>
         _reads.ReadAsync(
             consistency,
@@ -257,9 +256,19 @@ internal sealed partial class GroupActor
             answerTime,
             ask,
             isConfirmationOnly,
-            isServed,
-            call
+            isServed
         );
+
+    /// <inheritdoc cref="GroupReads.UseOf"/>
+    internal QueryUse UseOf(ReadOnlyMemory<byte>? query) => _reads.UseOf(query);
+
+    /// <inheritdoc cref="GroupReads.ServeCallAsync"/>
+    internal ValueTask<QueryResult> ServeCallAsync(
+        ReadCall call,
+        QueryUse use,
+        CallRequest request,
+        CancellationToken cancellation
+    ) => _reads.ServeCallAsync(call, use, request, cancellation);
 
     /// <summary>Reads committed entries, up to the requested count or as many as fit.</summary>
     internal Task<LogPage> ReadLogAsync(LogIndex first, int count)

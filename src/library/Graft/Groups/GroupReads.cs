@@ -82,7 +82,7 @@ internal sealed class GroupReads
         Func<CancellationToken, ValueTask>? ask = null,
         bool isConfirmationOnly = false,
         bool isServed = false,
-        CallRequest? call = null
+        bool isMeasured = true
     )
     {
         cancellation.ThrowIfCancellationRequested();
@@ -109,7 +109,11 @@ internal sealed class GroupReads
             && _applier.FindReadable(_view.Applied) is { } readable
         )
         {
-            _meters.RecordImmediateRead(consistency.Kind);
+            if (isMeasured)
+            {
+                _meters.RecordImmediateRead(consistency.Kind);
+            }
+
             return new(new QueryResult(readable, consistency.Kind, default));
         }
 
@@ -121,9 +125,12 @@ internal sealed class GroupReads
             Ask = ask,
             IsConfirmationOnly = isConfirmationOnly,
             IsServed = isServed,
-            Disconnected = call?.Disconnected ?? CancellationToken.None,
         };
-        _meters.Begin(read);
+        if (isMeasured)
+        {
+            _meters.Begin(read);
+        }
+
         ValueTask<QueryResult> task = read.Task;
         read.ListenToCancellation();
         if (isFresh)
@@ -136,6 +143,84 @@ internal sealed class GroupReads
         }
 
         return task;
+    }
+
+    /// <inheritdoc cref="ILockingStateMachine.UseOf"/>
+    internal QueryUse UseOf(ReadOnlyMemory<byte>? query) => _applier.Queries.UseOf(query);
+
+    /// <summary>
+    /// Waits for the consistency of a SQL client's call, and then passes the call directly to the state machine.
+    /// Thread-safe. The caller resumes on the thread that has the result, and so must not block.
+    /// </summary>
+    /// <param name="call">The consistency, and the authorized query.</param>
+    /// <param name="use">The result of <see cref="UseOf"/>, which must not be <see cref="QueryUse.Ordinary"/>.</param>
+    /// <param name="request">The deadline and the connection.</param>
+    /// <param name="cancellation">Must be canceled at the deadline. A transaction's statement keeps running.</param>
+    internal async ValueTask<QueryResult> ServeCallAsync(
+        ReadCall call,
+        QueryUse use,
+        CallRequest request,
+        CancellationToken cancellation
+    )
+    {
+        TimeSpan timeout = request.Remaining > TimeSpan.Zero ? request.Remaining : _settings.DefaultTimeout;
+        Instant deadline = _services.Clock.Now + timeout;
+        ReadConsistency level = call.Consistency with { PrecedesLock = use == QueryUse.TakesLock };
+        var fresh = new QueryResult(_view.Applied, level.Kind, default);
+        long? begunAt = _meters.BeginCall();
+        try
+        {
+            if (
+                use != QueryUse.InTransaction
+                || level.Kind != ReadConsistencyKind.Local
+                || _inbox.WhyClosed is not null
+            )
+            {
+                fresh = await ReadAsync(level, query: null, timeout, cancellation, isServed: true, isMeasured: false);
+            }
+
+            var context = new QueryContext(fresh.Applied) { Deadline = deadline, Disconnected = request.Disconnected };
+            ReadOnlyMemory<byte> result;
+            Task<ReadOnlyMemory<byte>>? running = null;
+            try
+            {
+                running = _applier.Queries.StartCallAsync(call.Query!.Value, context, cancellation).AsTask();
+                result = await running.WaitAsync(cancellation);
+            }
+            catch (OperationCanceledException) when (running is not null)
+            {
+                _ = ObserveAsync(running);
+                throw;
+            }
+            catch (Exception exception) when (exception is not ReadFailedException)
+            {
+                // A group that stops doesn't wait for these calls. Another node can still serve them.
+                Exception failure = _applier.Queries.ToReadFailure(exception);
+                throw _inbox.WhyClosed is { } reason ? new ReadFailedException(RejectReason.Stopping, reason) : failure;
+            }
+
+            _meters.EndCall(begunAt, fresh.Level, failure: null);
+            return new QueryResult(context.Applied, fresh.Level, result);
+        }
+        catch (Exception failure)
+        {
+            _meters.EndCall(begunAt, fresh.Level, failure);
+            throw;
+        }
+    }
+
+    private async Task ObserveAsync(Task abandoned)
+    {
+        try
+        {
+            await abandoned;
+        }
+#pragma warning disable CA1031 // No caller is waiting, but an invariant violation must still fail the node.
+        catch (Exception exception)
+#pragma warning restore CA1031
+        {
+            _ = _applier.Queries.ToReadFailure(exception);
+        }
     }
 
     // A lone reader's thread would only wait, so it runs the turn itself. Concurrent readers leave the turn to another
@@ -217,7 +302,7 @@ internal sealed class GroupReads
         read.AskedAt = now;
         _confirming.Add(id, read);
         ReadLevel level = read.Consistency.Kind == ReadConsistencyKind.Lease ? ReadLevel.Lease : ReadLevel.Linearizable;
-        bool takesLock = read.Consistency.PrecedesLock || _applier.UseOf(read) == QueryUse.TakesLock;
+        bool takesLock = read.Consistency.PrecedesLock || UseOf(read.Query) == QueryUse.TakesLock;
         _core.RequestRead(id, level, left, ignoresFloor: takesLock, now);
     }
 

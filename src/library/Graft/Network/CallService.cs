@@ -23,6 +23,7 @@ internal sealed class CallService(
     private const int ResultBytesMax = WireLimits.CallBodyBytesMax - 64;
 
     private readonly CallAudit _audit = new(runtime, guard as IAuditingGuard);
+    private int _reads;
 
     /// <inheritdoc cref="NodeSeams.Router"/>
     internal ICallRouter? Router { get; init; }
@@ -56,24 +57,28 @@ internal sealed class CallService(
     internal required Func<GroupActor, NodeId, Term, int, Task<string?>> YieldLeadership { private get; init; }
 
     internal ValueTask<CallReply> ServeAsync(CallRequest request, CancellationToken cancellation) =>
-        _audit.Describe(request) is { } audit
+        request.Method is CallMethod.Sql or CallMethod.Read ? ReadAsync(request, cancellation)
+        : _audit.Describe(request) is { } audit
             ? _audit.RecordAsync(audit, request, DispatchAsync(request, cancellation))
-            : DispatchAsync(request, cancellation);
+        : DispatchAsync(request, cancellation);
+
+    // Returns the guard of the group that the call addresses.
+    private async ValueTask<INodeGuard?> FindGuardAsync(CallRequest request, CancellationToken cancellation) =>
+        guard is IAuditingGuard accounts && request.Caller.Node is null
+            ? await accounts.ForCallAsync(
+                request.Caller,
+                request.Group,
+                request.Method,
+                request.Remaining,
+                cancellation
+            )
+            : guard;
 
     private async ValueTask<CallReply> DispatchAsync(CallRequest request, CancellationToken cancellation)
     {
         try
         {
-            INodeGuard? groupGuard =
-                guard is IAuditingGuard accounts && request.Caller.Node is null
-                    ? await accounts.ForCallAsync(
-                        request.Caller,
-                        request.Group,
-                        request.Method,
-                        request.Remaining,
-                        cancellation
-                    )
-                    : guard;
+            INodeGuard? groupGuard = await FindGuardAsync(request, cancellation);
             if (await ServeWithoutGroupAsync(request, cancellation) is { } reply)
             {
                 return reply;
@@ -95,7 +100,7 @@ internal sealed class CallService(
                 // No node sends or forwards this request, so a caller's node ID is no reason to skip the check.
                 groupGuard?.AdmitBackup(request.Caller);
             }
-            else if (clientGuard is not null && request.Method is not (CallMethod.Write or CallMethod.Read))
+            else if (clientGuard is not null && request.Method != CallMethod.Write)
             {
                 // An application's guard can't name the internal method, and would permit it only to administrators.
                 clientGuard.Admit(
@@ -112,7 +117,6 @@ internal sealed class CallService(
             return request.Method switch
             {
                 CallMethod.Write => await WriteAsync(group, request, clientGuard, cancellation),
-                CallMethod.Read => await ReadAsync(group, request, clientGuard, cancellation),
                 CallMethod.Describe => await DescribeAsync(group, request),
                 CallMethod.ChangeMembers when await FindClusterChangeAsync(request, cancellation) is { } all => Changed(
                     await ChangeAllGroups(all, request.Remaining, cancellation)
@@ -174,49 +178,53 @@ internal sealed class CallService(
                 ),
             };
         }
-        catch (OverloadedException overloaded)
+        catch (GraftException exception) when (ToReply(exception) is { } failure)
         {
-            return Failure(ReplyStatus.Rejected, overloaded.Reason, overloaded.Message) with
-            {
-                RetryAfter = overloaded.RetryAfter,
-            };
-        }
-        catch (MembershipRefusedException exception)
-        {
-            var body = new FailureReply(exception.Reason, exception.Leader, default, exception.Message)
-            {
-                Members = (exception.Refusal, exception.Index),
-            };
-            return new CallReply(ReplyStatus.Rejected, body.Encode());
-        }
-        catch (RejectedException rejected)
-        {
-            return Failure(ReplyStatus.Rejected, rejected.Reason, rejected.Message, rejected.Leader);
-        }
-        catch (SessionExpiredException expired)
-        {
-            return Failure(ReplyStatus.Rejected, RejectReason.SessionExpired, expired.Message);
-        }
-        catch (UnknownOutcomeException unknown)
-        {
-            RejectReason reason =
-                unknown.IsAnswerLost ? RejectReason.TooLarge
-                : unknown.IsForgotten ? RejectReason.AnswerForgotten
-                : RejectReason.None;
-            return new CallReply(
-                ReplyStatus.Unknown,
-                new FailureReply(reason, null, unknown.Write, unknown.Message).Encode()
-            );
-        }
-        catch (ReadFailedException failed)
-        {
-            // A read can expire just before the call does, while the state machine is still running the query.
-            return Failure(ReplyStatus.NotRead, failed.Reason, failed.Message) with
-            {
-                CancelsWork = failed.Reason == RejectReason.TimedOut,
-            };
+            return failure;
         }
     }
+
+    // Returns null for an exception that has no status of its own.
+    private static CallReply? ToReply(GraftException exception) =>
+        exception switch
+        {
+            OverloadedException overloaded => Failure(ReplyStatus.Rejected, overloaded.Reason, overloaded.Message) with
+            {
+                RetryAfter = overloaded.RetryAfter,
+            },
+            MembershipRefusedException refused => new CallReply(
+                ReplyStatus.Rejected,
+                new FailureReply(refused.Reason, refused.Leader, default, refused.Message)
+                {
+                    Members = (refused.Refusal, refused.Index),
+                }.Encode()
+            ),
+            RejectedException rejected => Failure(
+                ReplyStatus.Rejected,
+                rejected.Reason,
+                rejected.Message,
+                rejected.Leader
+            ),
+            SessionExpiredException => Failure(ReplyStatus.Rejected, RejectReason.SessionExpired, exception.Message),
+            UnknownOutcomeException unknown => new CallReply(
+                ReplyStatus.Unknown,
+                new FailureReply(
+                    unknown.IsAnswerLost ? RejectReason.TooLarge
+                        : unknown.IsForgotten ? RejectReason.AnswerForgotten
+                        : RejectReason.None,
+                    null,
+                    unknown.Write,
+                    unknown.Message
+                ).Encode()
+            ),
+
+            // A read can expire just before the call does, while the state machine is still running the query.
+            ReadFailedException failed => Failure(ReplyStatus.NotRead, failed.Reason, failed.Message) with
+            {
+                CancelsWork = failed.Reason == RejectReason.TimedOut,
+            },
+            _ => null,
+        };
 
     private static bool IsPeerQuery(CallRequest request) =>
         request is { Method: CallMethod.Describe, Caller.Node: not null };
@@ -342,44 +350,49 @@ internal sealed class CallService(
         return new CallReply(ReplyStatus.Unknown, new FailureReply(RejectReason.TooLarge, null, write, text).Encode());
     }
 
-    private async ValueTask<CallReply> ReadAsync(
-        GroupActor group,
-        CallRequest request,
-        INodeGuard? clientGuard,
-        CancellationToken cancellation
-    )
+    // Clients of release 0.6.0 send their SQL calls as reads, which take the same path from here on.
+    private async ValueTask<CallReply> ReadAsync(CallRequest request, CancellationToken cancellation)
     {
-        if (!ReadCall.TryRead(request.Body, out ReadCall call))
-        {
-            return Malformed("a read");
-        }
-
-        ReadOnlyMemory<byte>? query = null;
-        if (call.Query is { } bytes)
-        {
-            ReadOnlyMemory<byte> copy = bytes.ToArray();
-            query = clientGuard?.AdmitQuery(request.Caller, copy) ?? copy;
-        }
-
+        Interlocked.Increment(ref _reads);
         try
         {
-            QueryResult? routed =
-                Router is { } router && query is { } admitted
-                    ? await router.TryReadAsync(group.Id, admitted, call.Consistency, request.Remaining, cancellation)
+            INodeGuard? clientGuard = request.Caller.Node is null ? await FindGuardAsync(request, cancellation) : null;
+            if (runtime.Find(request.Group) is not { } group)
+            {
+                return DescribeMissing(request);
+            }
+
+            if (!ReadCall.TryRead(request.Body, out ReadCall call))
+            {
+                return Malformed("a read");
+            }
+
+            QueryResult? routed = null;
+            if (call.Query is { } bytes)
+            {
+                // Copy the query, because the connection owns the request body.
+                ReadOnlyMemory<byte> copy = bytes.ToArray();
+                ReadOnlyMemory<byte> query = clientGuard?.AdmitQuery(request.Caller, copy) ?? copy;
+                call = call with { Query = query };
+                routed = Router is { } router
+                    ? await router.TryReadAsync(group.Id, query, call.Consistency, request.Remaining, cancellation)
                     : null;
+            }
+
+            QueryUse use = routed is null ? group.UseOf(call.Query) : QueryUse.Ordinary;
             QueryResult result = routed
-                ?? await group.ReadAsync(
-                    call.Consistency,
-                    query,
-                    request.Remaining,
-                    cancellation,
-                    isServed: true,
-                    call: request
+                ?? await (
+                    use == QueryUse.Ordinary
+                        ? group.ReadAsync(call.Consistency, call.Query, request.Remaining, cancellation, isServed: true)
+                        : group.ServeCallAsync(call, use, request, cancellation)
                 );
             return result.Answer.Length <= ResultBytesMax
                 ? Done(ReadReply.Encode(result)) with
                 {
                     ChangedNothing = true,
+
+                    // Concurrent reads share a write, but other transactions may be waiting for this one's next call.
+                    SendsAtOnce = use != QueryUse.Ordinary && (use != QueryUse.Reads || Volatile.Read(ref _reads) == 1),
                 }
                 : Failure(
                     ReplyStatus.Rejected,
@@ -389,7 +402,15 @@ internal sealed class CallService(
         }
         catch (QueryFailedException failed)
         {
-            return new CallReply(ReplyStatus.QueryFailed, System.Text.Encoding.UTF8.GetBytes(failed.Message));
+            return new CallReply(ReplyStatus.QueryFailed, Encoding.UTF8.GetBytes(failed.Message));
+        }
+        catch (GraftException exception) when (ToReply(exception) is { } failure)
+        {
+            return failure;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _reads);
         }
     }
 

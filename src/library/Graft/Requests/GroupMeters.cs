@@ -112,6 +112,18 @@ internal sealed class GroupMeters
         }
     }
 
+    /// <summary>Returns the timestamp for <see cref="EndCall"/>, or null if reads aren't measured.</summary>
+    internal long? BeginCall() => _node.ReadDuration.Enabled ? _time.GetTimestamp() : null;
+
+    /// <summary>Records a SQL client's call as a read.</summary>
+    internal void EndCall(long? begunAt, ReadConsistencyKind level, Exception? failure)
+    {
+        if (begunAt is { } start)
+        {
+            RecordRead(Seconds(start, _time.GetTimestamp()), level, failure);
+        }
+    }
+
     internal void End(PendingRead read, Exception? failure) =>
         RecordRead(Seconds(read.BegunAt, _time.GetTimestamp()), read.Level, failure);
 

@@ -75,9 +75,6 @@ internal sealed class PendingRead : IValueTaskSource<QueryResult>
 
     internal CancellationToken Cancellation { get; }
 
-    /// <inheritdoc cref="Network.CallRequest.Disconnected"/>
-    internal CancellationToken Disconnected { get; init; }
-
     /// <summary>The consistency that was reached.</summary>
     internal ReadConsistencyKind Level { get; set; }
 

@@ -203,7 +203,7 @@ internal sealed class DatabaseAccess(NodeAuthenticator root, DatabaseHost? host)
             return guard;
         }
 
-        bool isOfData = method is CallMethod.Write or CallMethod.Read;
+        bool isOfData = method is CallMethod.Write or CallMethod.Read or CallMethod.Sql;
         if (group != selected && (!guard.LastKnown(hello).Rights.IsAdministrator || (isOfData && selected is not null)))
         {
             throw new RejectedException(

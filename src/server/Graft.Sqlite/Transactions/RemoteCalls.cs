@@ -52,7 +52,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
     /// <exception cref="SqlFormatException">The call is malformed.</exception>
     /// <exception cref="ReadFailedException">The transaction or result is on another node.</exception>
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>
-    internal async ValueTask<ReadOnlyMemory<byte>> HandleAsync(
+    internal ValueTask<ReadOnlyMemory<byte>> HandleAsync(
         ReadOnlyMemory<byte> query,
         QueryPrincipal asker,
         string? user,
@@ -64,7 +64,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
         if (call.Kind == RemoteCallKind.Begin)
         {
             SqlTransactionOptions options = call.ReadOptions(out ReadOnlyMemory<byte> first);
-            return await BeginAsync(
+            return BeginAsync(
                 options with
                 {
                     User = user,
@@ -82,7 +82,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 
         if (call.Kind == RemoteCallKind.Read)
         {
-            return await ReadAsync(queries, SqlQueryCodec.ForReader(call.Body, asker), user, context, cancellation);
+            return ReadAsync(queries, SqlQueryCodec.ForReader(call.Body, asker), user, context, cancellation);
         }
 
         if (call.Node != Self.Value)
@@ -99,22 +99,33 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
 
         if (call.Kind == RemoteCallKind.GoOn)
         {
-            return await results.ContinueAsync(call.Id, call.Number, user) is { } part
-                ? RemoteCall.EncodeAnswer(part.Span)
-                : Forgotten;
+            return ContinueAsync(call, user);
         }
 
         if (call.Kind == RemoteCallKind.Forget)
         {
             results.Forget(call.Id, user);
-            return RemoteCall.EncodeAnswer([]);
+            return new(RemoteCall.EncodeAnswer([]));
         }
 
-        if (manager.Find(call.Id) is not { } transaction || transaction.Options.User != user)
-        {
-            return call.Kind == RemoteCallKind.End ? RemoteCall.EncodeAnswer([]) : Gone;
-        }
+        return manager.Find(call.Id) is { } transaction && transaction.Options.User == user
+            ? CallAsync(transaction, call, asker, context, cancellation)
+            : new(call.Kind == RemoteCallKind.End ? RemoteCall.EncodeAnswer([]) : Gone);
+    }
 
+    private async ValueTask<ReadOnlyMemory<byte>> ContinueAsync(RemoteCall call, string? user) =>
+        await results.ContinueAsync(call.Id, call.Number, user) is { } part
+            ? RemoteCall.EncodeAnswer(part.Span)
+            : Forgotten;
+
+    private async ValueTask<ReadOnlyMemory<byte>> CallAsync(
+        OpenTransaction transaction,
+        RemoteCall call,
+        QueryPrincipal asker,
+        QueryContext context,
+        CancellationToken cancellation
+    )
+    {
         try
         {
             transaction.LockTimeout = LockTimeoutFor(context.Deadline);
@@ -139,7 +150,12 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
         try
         {
             query = SqlQueryCodec.ReadAs(SqlQueryCodec.ReadFrom(query, out _), out string? user);
-            RemoteCall call = SqlQueryCodec.IsForTransaction(query.Span) ? RemoteCall.Read(query[2..]) : default;
+            if (!SqlQueryCodec.IsForTransaction(query.Span))
+            {
+                return QueryUse.Ordinary;
+            }
+
+            var call = RemoteCall.Read(query[2..]);
             return call.Kind switch
             {
                 RemoteCallKind.Begin when manager.Locks(call.ReadOptions(out _) with { User = user }) =>
@@ -148,7 +164,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                 or RemoteCallKind.Stream
                 or RemoteCallKind.Prepare
                 or RemoteCallKind.End when manager.Find(call.Id) is not null => QueryUse.InTransaction,
-                _ => QueryUse.Ordinary,
+                _ => QueryUse.Reads,
             };
         }
         catch (SqlFormatException)
@@ -298,12 +314,14 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                 );
                 return EncodeResult(answer.Span, transaction);
             case RemoteCallKind.Stream:
-                return results.WhyNot(asker) is { } limitError
-                    ? RemoteCall.EncodeRefusal(limitError, isOpen: true)
-                    : EncodeResult(
-                        (await StreamAsync(transaction, SqlCommandCodec.ToCall(call.Body, int.MaxValue), asker)).Span,
-                        transaction
-                    );
+                if (results.WhyNot(asker) is { } limitError)
+                {
+                    return RemoteCall.EncodeRefusal(limitError, isOpen: true);
+                }
+
+                (statements, timeLimit) = SqlCommandCodec.ToCall(call.Body, int.MaxValue);
+                EncodedRead read = await transaction.RunAsync(statements, timeLimit, CancellationToken.None);
+                return EncodeResult((await EncodeFirstPartAsync(read, transaction, asker)).Span, transaction);
             case RemoteCallKind.Prepare:
                 return await PrepareAsync(transaction);
             default:
@@ -314,17 +332,14 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
         }
     }
 
-    private async ValueTask<ReadOnlyMemory<byte>> StreamAsync(
+    private ValueTask<ReadOnlyMemory<byte>> EncodeFirstPartAsync(
+        EncodedRead read,
         OpenTransaction transaction,
-        (byte[] Call, TimeSpan TimeLimit) request,
         QueryPrincipal asker
-    )
-    {
-        EncodedRead read = await transaction.RunAsync(request.Call, request.TimeLimit, CancellationToken.None);
-        return read.Stream is { } stream
-            ? await results.BeginAsync(stream, asker, transaction.Options.User, CancellationToken.None)
-            : new AnswerPart(HasMore: false, IsCut: false, Self, Id: 0, read.Result).Encode();
-    }
+    ) =>
+        read.Stream is { } stream
+            ? results.BeginAsync(stream, asker, transaction.Options.User, CancellationToken.None)
+            : new(new AnswerPart(HasMore: false, IsCut: false, Self, Id: 0, read.Result).Encode());
 
     // Clients of all releases try the next node after this error.
     private static ReadFailedException CreateStoppingError() =>
@@ -381,7 +396,9 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
             {
                 try
                 {
-                    answer = [.. name, .. (await StreamAsync(transaction, first.Value, asker)).Span];
+                    (byte[] statements, TimeSpan timeLimit) = first.Value;
+                    EncodedRead read = await transaction.RunAsync(statements, timeLimit, CancellationToken.None);
+                    answer = [.. name, .. (await EncodeFirstPartAsync(read, transaction, asker)).Span];
                 }
                 catch (TransactionRefusedException)
                 {

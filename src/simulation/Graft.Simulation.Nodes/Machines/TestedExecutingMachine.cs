@@ -85,7 +85,7 @@ internal sealed class TestedExecutingMachine(
     )
     {
         // A real query may wait for a reader or a thread, and then pins a later state than the node knows of.
-        await (UseOf(query) == QueryUse.Ordinary ? List.PauseAsync() : Task.CompletedTask);
+        await (UseOf(query) is QueryUse.Ordinary or QueryUse.Reads ? List.PauseAsync() : Task.CompletedTask);
         return _isDisposed
             ? throw new ReadFailedException(RejectReason.Stopping, "The node stopped before the query ran.")
             : Subject.Join(List.Describe(Committed), await Locking.QueryAsync(query, context, cancellationToken));

@@ -196,6 +196,7 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
     [InlineData(CallMethod.CheckDeleted, ".....a")]
     [InlineData(CallMethod.CompareResults, ".....a")]
     [InlineData(CallMethod.Read, ".r.bta")]
+    [InlineData(CallMethod.Sql, ".r.bta")]
     [InlineData(CallMethod.Write, "..wbta")]
     public async Task The_client_protocol_enforces_permissions(ushort method, string expected)
     {
@@ -205,6 +206,16 @@ public sealed class AccessTests(SecuredServer cluster) : IClassFixture<SecuredSe
             CallMethod.Read => new ReadCall(
                 ReadConsistency.Local,
                 SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")]))
+            ).Encode(),
+            CallMethod.Sql => new ReadCall(
+                ReadConsistency.Local,
+                new RemoteCall(
+                    RemoteCallKind.Read,
+                    0,
+                    0,
+                    0,
+                    SqlWire.Encode(new SqlQuery([new SqlStatement("SELECT 1")]))
+                ).Encode()
             ).Encode(),
             CallMethod.Write => new WriteCall(
                 WriteForm.Command,

@@ -94,7 +94,9 @@ public sealed class DatabaseIsolationTests(TenantServer server) : IClassFixture<
             )
         )
         {
-            byte[] body = method.Name == nameof(CallMethod.Read) ? Read : WriteOf("DELETE FROM t");
+            byte[] body = method.Name is nameof(CallMethod.Read) or nameof(CallMethod.Sql)
+                ? Read
+                : WriteOf("DELETE FROM t");
             if (
                 await TenantServer.CallAsync(connection, (ushort)method.GetValue(null)!, group, body)
                 != RejectReason.Unauthorized
