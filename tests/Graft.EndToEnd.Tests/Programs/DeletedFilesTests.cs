@@ -144,7 +144,8 @@ public sealed class DeletedFilesTests : IAsyncDisposable
     private Task MoveApplicationAsync(int at) =>
         Poll.UntilAsync(async () =>
         {
-            await RunAsync("leader", _nodes[at]);
+            // The command fails if that machine has already won the election.
+            await GraftCommand.RunAsync("", ["leader", _nodes[at], "-c", string.Join(',', _nodes)], _directory.Bound);
             return (await ExecuteAsync("true")).Machine == at;
         });
 
