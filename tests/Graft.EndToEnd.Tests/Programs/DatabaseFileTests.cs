@@ -74,6 +74,12 @@ public sealed class DatabaseFileTests : IAsyncDisposable
         }
 
         Assert.Equal("[(1,)]", await ExecuteAsync("a.db", Count));
+
+        // Only the first start waits for every machine.
+        await _machines[0].DisposeAsync();
+        await Task.WhenAll(RestartAsync(1, "a.db", "unused.db"), RestartAsync(2, "a.db", "unused.db"));
+
+        Assert.Equal("[(1,)]", await ExecuteAsync("a.db", Count));
         Assert.Empty(Directory.GetFiles(_root, "a.db.*-*", SearchOption.AllDirectories));
     }
 

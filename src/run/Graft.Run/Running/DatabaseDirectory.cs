@@ -7,12 +7,14 @@ namespace Graft.Run;
 /// <remarks>
 /// The tree has no entry for such a directory. The modes are stored as the modification time of the database's entry,
 /// which is otherwise unused, and which release 0.6.0 and backups preserve. Bits 0 to 11 are the directory's mode, bits
-/// 12 to 20 are the permissions that all of its ancestors grant, and bit 21 is set. No real file is that old.
+/// 12 to 20 are the permissions that all of its ancestors grant, and bit 21 is set. No real file is that old. The unit
+/// is seconds, because a backup's file system may round the time.
 /// </remarks>
 internal static class DatabaseDirectory
 {
     private const int AncestorsShift = 12;
     private const int MarkerShift = 21;
+    private const long NanosecondsPerSecond = 1_000_000_000;
     private const uint ModeBits = 0xFFF;
     private const uint Permissions = 0x1FF;
     private const uint OwnerAccess = 0x1C0;
@@ -60,8 +62,9 @@ internal static class DatabaseDirectory
     /// <returns>A message for the log if an existing directory was changed, or else null.</returns>
     internal static string? Prepare(string path, EntryAttributes replicated, FileOwnership? ownership)
     {
-        bool isKnown = replicated.ModifiedNs >> MarkerShift == 1;
-        uint modes = isKnown ? (uint)replicated.ModifiedNs : 0;
+        (long seconds, long fraction) = Math.DivRem(replicated.ModifiedNs, NanosecondsPerSecond);
+        bool isKnown = fraction == 0 && seconds >> MarkerShift == 1;
+        uint modes = isKnown ? (uint)seconds : 0;
         if (!Directory.Exists(path))
         {
             Create(path, modes & ModeBits, (modes >> AncestorsShift) & Permissions, ownership);
@@ -111,7 +114,7 @@ internal static class DatabaseDirectory
         {
             string path = database.RealPath;
             return
-                ReadModes(Path.GetDirectoryName(path)!) is { } modes
+                (ReadModes(Path.GetDirectoryName(path)!) * NanosecondsPerSecond) is { } modes
                 && modes != entry.Attributes.ModifiedNs
                 && DatabaseOwnership.Examine(path) is { } file
                 ? new EntryAttributes((ushort)file.Mode, file.User, file.Group, modes)

@@ -91,6 +91,24 @@ internal sealed class ProgramFiles : IDisposable
         return (aside.Length, string.Join('\n', aside.TakeLast(AsideNotesMax).Select(SetAsideFiles.Describe)));
     }
 
+    /// <summary>
+    /// Empties the records of replicated contents if the cluster has recovered from a quorum loss since this machine's
+    /// last run, because the recovery may have lost those commits. No run may be in progress.
+    /// </summary>
+    /// <param name="run">The number of the cluster's latest run, which is a log index.</param>
+    internal void DiscardRecordsIfRecovered(ulong run)
+    {
+        if (
+            LastRun is > 0 and long last
+            && (ulong)last / IndexGap.Stride != run / IndexGap.Stride
+            && Directory.Exists(_recordsPath)
+        )
+        {
+            // The files stay, because ListPaths depends on their existence.
+            Array.ForEach(Directory.GetFiles(_recordsPath), static record => File.WriteAllBytes(record, []));
+        }
+    }
+
     /// <summary>Whether SQLite could open or create a database at a path, instead of rejecting the text file.</summary>
     internal static bool NeedsStandbyFile(ProgramDatabase database)
     {
@@ -417,7 +435,10 @@ internal sealed class ProgramFiles : IDisposable
         bool mustKeep = HasData(path) && (isHalfMoved || !content.Covers(path, old));
         source.Tree.TryFind(TreePath.Of(database.Name), out TreeEntry entry);
         FileOwnership? ownership = DatabaseOwnership.Choose(path, entry.Attributes, isLocalFileTrusted: !mustKeep);
-        if (DatabaseDirectory.Prepare(Path.GetDirectoryName(path)!, entry.Attributes, ownership) is { } change)
+
+        // A database that has moved into a replicated directory still has the modes from before, which are outdated.
+        EntryAttributes modes = TreePath.Of(database.Name).IsRoot ? entry.Attributes : default;
+        if (DatabaseDirectory.Prepare(Path.GetDirectoryName(path)!, modes, ownership) is { } change)
         {
             _warn(change);
         }

@@ -20,8 +20,7 @@ internal sealed class ProgramMachines(
     /// <summary>Collects the machines' reports, in the order of <c>-c</c>.</summary>
     /// <param name="own">The report of this machine.</param>
     /// <param name="isFirstStart">
-    /// True to report on the machines listed in <c>-c</c>, which may not have joined yet. False to report on the
-    /// current members.
+    /// Whether to report on the machines listed in <c>-c</c> too, which may not have joined yet.
     /// </param>
     /// <param name="cancellation">Cancels the operation.</param>
     internal Task<MachineFiles[]> AskAsync(NodeVitals own, bool isFirstStart, CancellationToken cancellation) =>
@@ -33,6 +32,19 @@ internal sealed class ProgramMachines(
             .. (await AskAsync(new NodeVitals(), isFirstStart: false, QueryTimeout / 2, cancellation)).Where(machine =>
                 machine.Node != node.Id
             ),
+        ];
+
+    /// <summary>Returns a report for each listed address, followed by those of the other members.</summary>
+    /// <remarks>The machines may have different lists, and any of them may be the leader at the first start.</remarks>
+    internal static MachineFiles[] ArrangeAtFirstStart(IEnumerable<string> addresses, MachineFiles[] members) =>
+        [
+            // An address can belong to a lost member and to its replacement.
+            .. addresses
+                .Union(members.Select(static member => member.Address), StringComparer.Ordinal)
+                .Select(address =>
+                    members.Where(member => member.Address == address).MaxBy(static member => member.HasResponded)
+                    ?? new MachineFiles(address, default, null)
+                ),
         ];
 
     private async Task<MachineFiles[]> AskAsync(
@@ -54,14 +66,10 @@ internal sealed class ProgramMachines(
         List<string> order = [.. listed.Select(static address => address.ToString())];
         if (isFirstStart)
         {
-            // An address can belong to a lost member and to its replacement.
-            return
-            [
-                .. order.Select(address =>
-                    members.Where(member => member.Address == address).MaxBy(static member => member.HasResponded)
-                    ?? new MachineFiles(address, default, null)
-                ),
-            ];
+            return ArrangeAtFirstStart(
+                order,
+                Array.FindAll(members, member => order.Contains(member.Address) || pages.Members.Contains(member.Node))
+            );
         }
 
         // Exclude nodes started with graft start, which have no application files. Keep members of the page group,

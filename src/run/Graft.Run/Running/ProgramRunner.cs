@@ -269,6 +269,7 @@ internal sealed class ProgramRunner(
     private async Task<PageRun> BeginRunAsync(CancellationToken cancellation)
     {
         PageRun run = await _log.BeginRunAsync(cancellation);
+        files.DiscardRecordsIfRecovered(run.Number);
         if (files.LastRun == (long)_previousRun)
         {
             files.LastRun = (long)run.Number;

@@ -40,12 +40,14 @@ internal sealed class StandbyDatabases(
             {
                 await Task.Delay(pause, cancellation);
                 pause = Pause;
-                if (ListOutdated().Any())
+                if (!ListOutdated().Any())
                 {
-                    // A replica that is behind may not know that a directory was used without replication.
-                    await catchUp(cancellation);
+                    Report("");
+                    continue;
                 }
 
+                // A replica that is behind may not know that a directory was used without replication.
+                await catchUp(cancellation);
                 long started = TimeProvider.System.GetTimestamp();
                 ReplaceAll(cancellation);
                 pause += TimeProvider.System.GetElapsedTime(started) * PauseFactor;
@@ -71,6 +73,7 @@ internal sealed class StandbyDatabases(
         {
             try
             {
+                files.DiscardRecordsIfRecovered(replica.Run.Number);
                 files.ReplaceWithStandbyFile(database, replica.Tree, cancellation);
             }
             catch (Exception exception) when (ProgramHost.IsLocalFailure(exception))

@@ -95,6 +95,17 @@ public sealed class FirstStartAdoptionTests
     }
 
     [Fact]
+    public void A_leader_that_lists_only_itself_hears_from_the_other_members_too()
+    {
+        var has = new NodeVitals { HasProgramFile = true, ProgramDatabases = "+a.db" };
+        MachineFiles[] members = [new("m2", default, has with { ProgramDatabases = "-a.db" }), new("m1", default, has)];
+
+        MachineFiles[] asked = ProgramMachines.ArrangeAtFirstStart(["m2"], members);
+
+        Assert.Equal("m1", DatabaseAdoption.ChooseAtFirstStart("a.db", asked)?.Address);
+    }
+
+    [Fact]
     public void The_choice_holds_after_another_machine_has_provided_a_file()
     {
         var has = new NodeVitals { HasProgramFile = true, ProgramDatabases = "+a.db" };

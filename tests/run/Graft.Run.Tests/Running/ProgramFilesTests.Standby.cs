@@ -78,6 +78,22 @@ public sealed partial class ProgramFilesTests
         Assert.Equal((1, Assert.Single(_told)), Open().DescribeUnreplicated());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task After_a_recovery_a_standby_keeps_a_copy_unless_the_cluster_has_the_same(bool isLost)
+    {
+        byte[] page = await RunHereAsync();
+
+        // A recovery from quorum loss continues the log after a gap.
+        _length = 1_000_000_000_000;
+        await CommitAsync(page: isLost ? null : page);
+        StandBy(Open());
+
+        Assert.True(StandbyFile.IsAt(FilePath));
+        Assert.Equal(isLost ? page : null, File.Exists(Aside) ? ReadBytes(Aside) : null);
+    }
+
     [Fact]
     public async Task A_standby_completes_a_move_that_a_crash_interrupted()
     {
@@ -262,6 +278,10 @@ public sealed partial class ProgramFilesTests
             await run.SendAsync(batch);
             ProgramDatabase[] there = [new(Shop.Name, Path.Join(other, Shop.Name))];
             await DatabaseDirectory.TrackAsync(run, _machine.Tree, there, new CancellationToken(canceled: true));
+
+            // The modes must survive a restore from a file system that stores whole seconds.
+            Assert.True(_machine.Tree.TryFind(TreePath.Of(Shop.Name), out TreeEntry entry));
+            Assert.Equal(0, entry.Attributes.ModifiedNs % 1_000_000_000);
         }
 
         if (second is not null)
@@ -284,6 +304,33 @@ public sealed partial class ProgramFilesTests
 
         static void CreateDirectory(string path, string mode) =>
             Directory.CreateDirectory(path).UnixFileMode = (UnixFileMode)Convert.ToInt32(mode, 8);
+    }
+
+    [Fact]
+    [SupportedOSPlatform("linux")]
+    public async Task A_replicated_directory_ignores_the_mode_that_its_database_had_recorded()
+    {
+        const string Name = "data/app.db";
+        const UnixFileMode Public = (UnixFileMode)0x1ED;
+        const long PrivateSeconds = (1 << 21) | 0x1C0;
+        Prerequisite.RequireLinuxX64();
+        DirectoryInfo data = Directory.CreateDirectory(Path.Join(_folder.FullName, "data"));
+        data.UnixFileMode = Public;
+        FileOwnership owner = DatabaseOwnership.Examine(data.FullName)!.Value;
+        PageRun run = await BeginTreeAsync(Name);
+        TreeBatch batch = run.NewBatch();
+        batch.TryAddAttributes(
+            TreePath.Of(Name),
+            new EntryAttributes(0x1A4, owner.User, owner.Group, PrivateSeconds * 1_000_000_000)
+        );
+        await run.SendAsync(batch);
+        ProgramFiles files = Open();
+        files.Locate = name => Path.Join(_folder.FullName, name);
+        using PageSource source = _machine.OpenSource();
+
+        Assert.Single(files.Make([], source, hasDirectories: true, TestContext.Current.CancellationToken));
+
+        Assert.Equal(Public, File.GetUnixFileMode(data.FullName));
     }
 
     // Performs a run on this machine, and returns its database.
