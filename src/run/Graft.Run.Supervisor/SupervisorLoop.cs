@@ -211,6 +211,9 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                     _tracker?.Handle(message);
                     PollTracker();
                     break;
+                case NodeMessage.WatchQuiet:
+                    _tracker?.Handle(message);
+                    break;
                 case NodeMessage.PartHandled:
                     _node.OnPartHandled();
                     _databases.Send();
@@ -236,9 +239,9 @@ internal sealed unsafe class SupervisorLoop : IDisposable
                     break;
                 case NodeMessage.Execute:
                     // The kernel closes the connection instead of passing it if this process has no free descriptor.
-                    if (_node.TryTakeConnection(out Socket? connection))
+                    if (_node.TryTakeFile(out int connection))
                     {
-                        _commands.Execute(connection);
+                        _commands.Execute(new Socket(new SafeSocketHandle(connection, ownsHandle: true)));
                     }
 
                     break;

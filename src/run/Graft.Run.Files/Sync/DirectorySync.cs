@@ -139,30 +139,38 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     /// <inheritdoc/>
     public ValueTask<string?> WaitAsync(WaitingCommit? commit, CancellationToken cancellation)
     {
-        // The proxy can call this while the run is ending, and a disposed tracker reads no events.
-        if (
-            CheckRoots() is null
-            && (Planted.BarrierSkipped || _tracker.IsSettled())
-            && Volatile.Read(ref _stopReason) is null
-        )
+        if (IsPassed())
         {
             return default;
         }
 
         commit?.Prepare(cancellation);
-        var barrier = new Waiter(commit);
-        lock (_gate)
-        {
-            if (_stopReason is not null)
-            {
-                return new ValueTask<string?>(_isComplete ? null : _stopReason);
-            }
+        var done = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        AddWaiter(new Waiter(commit, done.SetResult));
+        return new ValueTask<string?>(done.Task.WaitAsync(cancellation));
+    }
 
-            _waiting.Add(barrier);
+    /// <summary>
+    /// Like the barrier, but passes the result to a callback, on the thread that determines it. The callback must be
+    /// short, and must not use this object. Thread-safe.
+    /// </summary>
+    internal void Notify(Action<string?> passed)
+    {
+        try
+        {
+            if (!IsPassed())
+            {
+                AddWaiter(new Waiter(Commit: null, passed));
+                return;
+            }
+        }
+        catch (IOException failure)
+        {
+            passed(failure.Message);
+            return;
         }
 
-        Wake?.Invoke();
-        return new ValueTask<string?>(barrier.Task.WaitAsync(cancellation));
+        passed(null);
     }
 
     /// <summary>
@@ -317,6 +325,28 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         }
     }
 
+    // The proxy can ask while the run is ending, and a disposed tracker reads no events.
+    private bool IsPassed() =>
+        CheckRoots() is null
+        && (Planted.BarrierSkipped || _tracker.IsSettled())
+        && Volatile.Read(ref _stopReason) is null;
+
+    private void AddWaiter(Waiter barrier)
+    {
+        lock (_gate)
+        {
+            if (_stopReason is not null)
+            {
+                barrier.SetResult(_isComplete ? null : _stopReason);
+                return;
+            }
+
+            _waiting.Add(barrier);
+        }
+
+        Wake?.Invoke();
+    }
+
     private async Task<string?> RunRoundAsync(bool isFlush, CancellationToken cancellation)
     {
         List<Waiter> admitted = [];
@@ -457,11 +487,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     }
 
     /// <summary>A barrier that is waiting for a round, and its transaction if the round may send that.</summary>
-    private sealed class Waiter(WaitingCommit? commit)
-        : TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously)
-    {
-        internal WaitingCommit? Commit => commit;
-    }
+    private sealed record Waiter(WaitingCommit? Commit, Action<string?> SetResult);
 
     /// <summary>A file that is staged before it arrives in a root.</summary>
     private sealed record Arrival(

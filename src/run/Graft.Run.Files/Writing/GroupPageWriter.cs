@@ -5,6 +5,9 @@ namespace Graft.Run.Files;
 /// <summary>Writes page commands to a group of this node.</summary>
 internal sealed class GroupPageWriter(GraftGroup group) : IPageWriter
 {
+    // The sender of a larger command is usually streaming a file, and must not wait for the log's disk.
+    private const int InlineBytesMax = 32 << 10;
+
     // Effectively no timeout: a commit waits for its outcome, and the caller cancels the wait when its run ends.
     private static readonly TimeSpan CommitTimeout = TimeSpan.FromDays(30);
 
@@ -13,7 +16,9 @@ internal sealed class GroupPageWriter(GraftGroup group) : IPageWriter
     public bool IsLeader => group.IsElected;
 
     public ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
-        group.WriteAsLeaderAsync(command, CommitTimeout, cancellation);
+        SynchronizationContext.Current is ISubmittingThread thread && command.Length <= InlineBytesMax
+            ? Submit(thread, command, cancellation)
+            : group.WriteAsLeaderAsync(command, CommitTimeout, cancellation);
 
     public (Task<WriteResult> First, Task<WriteResult> Second) WritePair(
         ReadOnlyMemory<byte> first,
@@ -62,4 +67,10 @@ internal sealed class GroupPageWriter(GraftGroup group) : IPageWriter
         source.Dispose();
         return null;
     }
+
+    private ValueTask<WriteResult> Submit(
+        ISubmittingThread thread,
+        ReadOnlyMemory<byte> command,
+        CancellationToken cancellation
+    ) => thread.Submit(() => group.WriteAsLeaderAsync(command, CommitTimeout, cancellation));
 }

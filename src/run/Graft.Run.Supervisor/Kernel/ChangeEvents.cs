@@ -33,6 +33,15 @@ internal sealed unsafe class ChangeEvents : IDisposable
         }
     }
 
+    /// <summary>Makes an epoll(7) instance report whether the queue has events.</summary>
+    internal bool TryAddTo(int poll)
+    {
+        const int Add = 1;
+        const int Readable = 1;
+        int* awaited = stackalloc int[] { Readable, 0, 0 };
+        return Linux.Call(SystemCall.PollControl, poll, Add, _queue, (nint)awaited) == 0;
+    }
+
     internal void Unwatch(int watch) => Linux.Call(SystemCall.WatchRemove, _queue, watch);
 
     /// <summary>Empties the queue, and passes the watch and the mask of each event to a handler.</summary>

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -20,7 +19,7 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
     private readonly byte[] _output = GC.AllocateArray<byte>((2 * MessageHeader.LengthMax) + Spare, pinned: true);
     private readonly byte[] _input = GC.AllocateArray<byte>(4096, pinned: true);
-    private readonly Queue<Socket> _connections = [];
+    private readonly Queue<int> _files = [];
 
     // Complete messages that must not be dropped, and that didn't fit into the buffer.
     private readonly Queue<byte[]> _backlog = [];
@@ -142,13 +141,13 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     /// <summary>Reads available data from the node. Call this when the socket is readable or closed.</summary>
     internal void Receive()
     {
-        Span<int> files = stackalloc int[1];
+        Span<int> files = stackalloc int[PassedFiles.CountMax];
         nint received = PassedFiles.Receive(File, _input.AsSpan(_received), files, DoNotWait);
         IsClosed |= received == 0 || (received < 0 && Linux.Error is not (Linux.TryAgain or Linux.Interrupted));
         _received += (int)Math.Max(0, received);
-        if (files[0] >= 0)
+        foreach (int file in files.TrimEnd(-1))
         {
-            _connections.Enqueue(new Socket(new SafeSocketHandle(files[0], ownsHandle: true)));
+            _files.Enqueue(file);
         }
     }
 
@@ -183,16 +182,13 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
         return true;
     }
 
-    /// <summary>
-    /// Returns a <c>graft exec</c> connection that the node has passed to us, or false if there is none.
-    /// </summary>
-    internal bool TryTakeConnection([NotNullWhen(true)] out Socket? connection) =>
-        _connections.TryDequeue(out connection);
+    /// <summary>Returns the next descriptor that the node has passed to us, or false if there is none.</summary>
+    internal bool TryTakeFile(out int file) => _files.TryDequeue(out file);
 
     internal void SendHello(ulong run) =>
         Post(
             new MessageHeader(0, (byte)SupervisorMessage.Hello, 0, MessageHeader.Yes, run),
-            MemoryMarshal.AsBytes<int>([MessageHeader.Protocol, Environment.ProcessId, 0])
+            MemoryMarshal.AsBytes<int>([MessageHeader.Protocol, Environment.ProcessId, QuietReport.Feature])
         );
 
     /// <summary>Sends a line for the node's log. It is dropped if the node has stopped reading.</summary>
@@ -227,10 +223,10 @@ internal sealed unsafe class NodeSocket : INodeLink, IDisposable
     internal void SendStarted() => PostText(SupervisorMessage.Started, 0, "");
 
     /// <summary>Requests a decision once the changed files are replicated. Returns the decision's number.</summary>
-    internal ulong SendBarrier(BarrierKind kind = BarrierKind.Command)
+    internal ulong SendBarrier(BarrierKind kind = BarrierKind.Command, ReadOnlySpan<byte> body = default)
     {
         ulong number = TakeNumber();
-        Post(new MessageHeader(0, (byte)SupervisorMessage.Barrier, 0, (ushort)kind, number), []);
+        Post(new MessageHeader(0, (byte)SupervisorMessage.Barrier, 0, (ushort)kind, number), body);
         return number;
     }
 

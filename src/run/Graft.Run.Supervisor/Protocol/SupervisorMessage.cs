@@ -62,6 +62,9 @@ internal enum NodeMessage : byte
     Pause = 12,
     Resume = 13,
     TakeWritten = 14,
+
+    /// <summary>Asks for <see cref="QuietReport"/>s. Sent only to a supervisor that has announced them.</summary>
+    WatchQuiet = 15,
 }
 
 /// <summary>The kinds of notice that the supervisor reports about the application or the local machine.</summary>

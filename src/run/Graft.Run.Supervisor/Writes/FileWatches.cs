@@ -26,7 +26,13 @@ internal sealed class FileWatches : IDisposable
 
     internal bool IsEmpty => _files.Count == 0;
 
+    /// <summary>Called before the queue is read.</summary>
+    internal Action? Draining { get; set; }
+
     public void Dispose() => _events.Dispose();
+
+    /// <inheritdoc cref="ChangeEvents.TryAddTo"/>
+    internal bool TryAddTo(int poll) => _events.TryAddTo(poll);
 
     /// <summary>Watches a file and its present directory. A file that can't be watched is compared in full.</summary>
     /// <param name="file">The file's record.</param>
@@ -86,6 +92,7 @@ internal sealed class FileWatches : IDisposable
     {
         if (!IsEmpty)
         {
+            Draining?.Invoke();
             _drainedAt = Environment.TickCount64;
             _events.Drain(_handle);
         }

@@ -15,9 +15,12 @@ internal sealed class HeldSyncs(Func<ulong> sendBarrier, Action<ulong, bool> res
 
     internal bool HasCallOf(int thread) => Calls.Any(call => call.Process == thread);
 
-    internal void Hold(in Notification call)
+    internal void Hold(in Notification call) => Hold(call, sendBarrier());
+
+    /// <summary>Holds a sync whose barrier has just been requested.</summary>
+    internal void Hold(in Notification call, ulong barrier)
     {
-        _waiting[sendBarrier()] = call;
+        _waiting[barrier] = call;
         if (Planted.SyncReturnsEarly)
         {
             respond(call.Id, true);

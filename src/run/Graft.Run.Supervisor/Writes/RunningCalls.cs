@@ -92,6 +92,13 @@ internal sealed class RunningCalls(ThreadStops stops)
         return isFound;
     }
 
+    /// <summary>Returns whether no call is running, or sleeping in the kernel. Stops no thread to find out.</summary>
+    internal bool HaveAllEnded()
+    {
+        Prune(null);
+        return _calls.Count == 0;
+    }
+
     /// <summary>Returns whether the calls up to a value of <see cref="Begun"/> have ended. If not, ask again.</summary>
     internal bool HaveEnded(long begun)
     {

@@ -63,6 +63,23 @@ internal sealed class SyncedFiles(
             : (!mounts.FindReplicated(thread, path).IsEmpty && !IsSuperJournal(path))
                 || (HasOtherName(path, status) && mounts.MayShareFileSystem(thread, path));
 
+    /// <summary>Returns whether replication makes everything durable that a sync covers.</summary>
+    /// <remarks>
+    /// A directory can have excluded entries, and a file with an unreplicated name may have no other. The kernel
+    /// rejects a descriptor with <c>O_PATH</c>.
+    /// </remarks>
+    internal bool IsOnlyReplicated(in Notification call, in FileStatus status)
+    {
+        int descriptor = unchecked((int)call.Argument0);
+        return (SystemCall)call.Number is SystemCall.Flush or SystemCall.FlushData
+            && status is { Kind: FileKind.Regular, LinkCount: 1 }
+            && _path.TryResolveDescriptor(call.Process, descriptor, status)
+            && !IsDeleted(_path.Real)
+            && !mounts.FindReplicated(call.Process, _path.Real).IsEmpty
+            && ProcessFolder.TryReadPosition(call.Process, descriptor, out _, out int flags)
+            && (flags & Linux.PathOnly) == 0;
+    }
+
     /// <summary>Reports the files of a sync, and returns whether the call must wait for their replication.</summary>
     /// <param name="call">The sync.</param>
     /// <param name="status">The status of the call's descriptor, if the call has one that can be examined.</param>

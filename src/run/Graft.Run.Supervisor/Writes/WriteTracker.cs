@@ -18,6 +18,7 @@ internal sealed class WriteTracker : IDisposable
     private readonly WriteStepper _stepper;
     private readonly Predicate<ulong> _isHeld;
     private readonly HeldSyncs _syncs;
+    private readonly QuietPeriods _quiet;
     private readonly SynchronousWrites _synchronous;
     private readonly UntracedWrites _untraced;
     private readonly WritePacer _pacer;
@@ -28,6 +29,9 @@ internal sealed class WriteTracker : IDisposable
     private readonly FileWatches _watches = new();
     private readonly CallerPath _path = new();
     private readonly Queue<Notification> _held = [];
+
+    // The held syncs that the kernel needn't execute.
+    private readonly HashSet<ulong> _skipped = [];
     private bool _hasSandbox;
 
     internal WriteTracker(
@@ -57,6 +61,7 @@ internal sealed class WriteTracker : IDisposable
             report
         );
         _syncs = new HeldSyncs(() => node.SendBarrier(BarrierKind.Sync), RespondToSync, TimeProvider.System);
+        _quiet = new QuietPeriods(_running, _files, _watches, node);
         _untraced = new UntracedWrites(listener, _files, _syncs);
         _synchronous = new SynchronousWrites(listener, stops, stepper, _untraced, _synced, report);
         _pacer = new WritePacer(() => node.SendBarrier(BarrierKind.Writers), TimeProvider.System);
@@ -93,6 +98,7 @@ internal sealed class WriteTracker : IDisposable
 
         if (_untraced.HasWaiting && !_pause.IsPaused)
         {
+            _quiet.End();
             _untraced.Poll();
         }
 
@@ -115,6 +121,9 @@ internal sealed class WriteTracker : IDisposable
                 break;
             case NodeMessage.Resume:
                 Resume();
+                break;
+            case NodeMessage.WatchQuiet:
+                _quiet.Enable();
                 break;
             case NodeMessage.TakeWritten:
                 _node.SendReply(message.Number, _files.Take(_node.LastRequest, out ComparisonCause cause), cause);
@@ -141,6 +150,7 @@ internal sealed class WriteTracker : IDisposable
     internal bool TryHandle(in Notification call)
     {
         Examined = null;
+        _quiet.End();
         _running.OnCall(call);
         if ((SystemCall)call.Number == SystemCall.GetDescriptor)
         {
@@ -206,7 +216,11 @@ internal sealed class WriteTracker : IDisposable
         bool mustWait = _synced.Report(call, Examined?.Status);
         if (mustWait)
         {
-            _syncs.Hold(call);
+            _syncs.Hold(call, _quiet.SendBarrier(Examined?.Status));
+            if (Examined is { } file && _synced.IsOnlyReplicated(call, file.Status))
+            {
+                _skipped.Add(call.Id);
+            }
         }
 
         return mustWait;
@@ -384,9 +398,20 @@ internal sealed class WriteTracker : IDisposable
             && _synchronous.TryRefuseIncoming(call, file, from.Real);
     }
 
-    // The kernel still executes a replicated sync, so that the application gets the errors of its own call and disk.
-    private void RespondToSync(ulong call, bool isReplicated) =>
-        _ = isReplicated ? _listener.Continue(call) : _listener.Finish(call, Linux.InputOutput);
+    // As with databases, the local copy needn't survive a power loss, because the node restores it from the tree.
+    private void RespondToSync(ulong call, bool isReplicated)
+    {
+        if (_skipped.Remove(call) || !isReplicated)
+        {
+            _listener.Finish(call, isReplicated ? 0 : Linux.InputOutput);
+        }
+        else
+        {
+            // The call may be a synchronous write.
+            _quiet.End();
+            _listener.Continue(call);
+        }
+    }
 
     private void Release()
     {

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 using Graft.Run.Files;
 using Graft.Run.Supervisor;
@@ -11,14 +12,30 @@ internal sealed class ApplicationControl(SupervisorLink link, ApplicationDelays 
     : IApplicationControl,
         IDisposable
 {
+    private const int ReportedRangesMax = 1 << 16;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, TaskCompletionSource<WrittenRanges>> _pending = [];
+
+    // The ranges that came with barriers, until a round needs them. The supervisor reports a range only once.
+    private readonly Dictionary<(ulong Device, ulong Inode), WrittenRanges> _reported = [];
+    private QuietWatch? _quiet;
     private ulong _number;
     private bool _isClosed;
     private ApplicationDelays.Wait? _pause;
 
-    public async ValueTask SettleAsync(CancellationToken cancellation) =>
-        await RequestAsync(link.Settle).WaitAsync(cancellation);
+    public ValueTask SettleAsync(CancellationToken cancellation)
+    {
+        lock (_gate)
+        {
+            if (_quiet?.IsQuiet() == true)
+            {
+                return default;
+            }
+        }
+
+        return new ValueTask(RequestAsync(link.Settle).WaitAsync(cancellation));
+    }
 
     public async ValueTask PauseAsync(CancellationToken cancellation)
     {
@@ -42,37 +59,88 @@ internal sealed class ApplicationControl(SupervisorLink link, ApplicationDelays 
             status.Length,
             status.ChangedNs
         );
-        return await RequestAsync(number => link.TakeWritten(number, request)).WaitAsync(cancellation);
+        lock (_gate)
+        {
+            if (_quiet?.HasAllRanges(request) == true)
+            {
+                return AddReported_NeedsLock(request, new WrittenRanges([], null));
+            }
+        }
+
+        WrittenRanges taken = await RequestAsync(number => link.TakeWritten(number, request)).WaitAsync(cancellation);
+        lock (_gate)
+        {
+            return AddReported_NeedsLock(request, taken);
+        }
+    }
+
+    /// <summary>Asks for quiet reports, which a supervisor of release 0.6.0 doesn't announce.</summary>
+    internal void OnHello(ReadOnlySpan<byte> body)
+    {
+        if ((BinaryPrimitives.ReadInt32LittleEndian(body[(2 * sizeof(int))..]) & QuietReport.Feature) == 0)
+        {
+            return;
+        }
+
+        lock (_gate)
+        {
+            _quiet = _isClosed ? null : new QuietWatch();
+            if (_quiet?.Descriptors is [_, ..] descriptors)
+            {
+                link.WatchQuiet(descriptors);
+            }
+        }
+    }
+
+    /// <summary>Records the <see cref="QuietReport"/> in the body of a barrier, if there is one.</summary>
+    internal void OnBarrier(ReadOnlySpan<byte> body)
+    {
+        if (body.IsEmpty)
+        {
+            return;
+        }
+
+        QuietReport report = MemoryMarshal.Read<QuietReport>(body);
+        lock (_gate)
+        {
+            _quiet?.Report = report;
+            if (report.File != default)
+            {
+                WrittenRanges ranges = Read(body[QuietReport.Size..], report.AreRangesKnown, report.Cause);
+                _reported[(report.File.Device, report.File.Inode)] = AddReported_NeedsLock(report.File, ranges);
+            }
+        }
     }
 
     internal void OnReply(ReceivedSupervisorMessage message)
     {
+        TaskCompletionSource<WrittenRanges>? reply;
         lock (_gate)
         {
-            _pending.Remove(message.Header.Number, out TaskCompletionSource<WrittenRanges>? reply);
-            ByteRange[] ranges = MemoryMarshal.Cast<byte, ByteRange>(message.Body.Span).ToArray();
-            reply?.SetResult(
-                new WrittenRanges(
-                    message.IsYes ? Array.ConvertAll(ranges, static range => (range.From, range.To)) : null,
-                    Describe((ComparisonCause)message.Header.Database)
-                )
-            );
+            _pending.Remove(message.Header.Number, out reply);
         }
+
+        reply?.SetResult(Read(message.Body.Span, message.IsYes, (ComparisonCause)message.Header.Database));
     }
 
     /// <summary>Completes all present and future requests, because the supervisor has exited.</summary>
     public void Dispose()
     {
+        TaskCompletionSource<WrittenRanges>[] replies;
         lock (_gate)
         {
-            _isClosed = true;
-            foreach (TaskCompletionSource<WrittenRanges> reply in _pending.Values)
-            {
-                reply.SetResult(default);
-            }
-
+            _quiet?.Dispose();
+            (_isClosed, _quiet, replies) = (true, null, [.. _pending.Values]);
             _pending.Clear();
         }
+
+        Array.ForEach(replies, static reply => reply.SetResult(default));
+    }
+
+    private static WrittenRanges Read(ReadOnlySpan<byte> body, bool isKnown, ComparisonCause cause)
+    {
+        ByteRange[] ranges = MemoryMarshal.Cast<byte, ByteRange>(body).ToArray();
+        return new(isKnown ? Array.ConvertAll(ranges, static range => (range.From, range.To)) : null, Describe(cause));
     }
 
     private static string? Describe(ComparisonCause cause) =>
@@ -95,9 +163,23 @@ internal sealed class ApplicationControl(SupervisorLink link, ApplicationDelays 
             _ => null,
         };
 
+    private WrittenRanges AddReported_NeedsLock(in WrittenRequest file, WrittenRanges later)
+    {
+        if (!_reported.Remove((file.Device, file.Inode), out WrittenRanges earlier))
+        {
+            return later;
+        }
+
+        // The ranges accumulate while rounds fail.
+        return earlier.Ranges is { } first && later.Ranges is { } second && first.Count <= ReportedRangesMax
+            ? new WrittenRanges([.. first, .. second], earlier.Cause ?? later.Cause)
+            : new WrittenRanges(null, earlier.Cause ?? later.Cause);
+    }
+
     private Task<WrittenRanges> RequestAsync(Action<ulong> send)
     {
-        var reply = new TaskCompletionSource<WrittenRanges>(TaskCreationOptions.RunContinuationsAsynchronously);
+        // The round continues on its own thread, so another hand-off would only add latency.
+        var reply = new TaskCompletionSource<WrittenRanges>();
         ulong number;
         lock (_gate)
         {

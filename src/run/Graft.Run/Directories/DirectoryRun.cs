@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Graft.Run.Files;
 using Microsoft.Extensions.Logging;
 
@@ -18,7 +19,7 @@ internal sealed class DirectoryRun : IDisposable
     private static readonly TimeSpan HeadroomInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly ILogger _logger;
-    private readonly SemaphoreSlim _wake = new(0);
+    private readonly Channel<bool> _wake = Channel.CreateBounded<bool>(1);
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _aborted;
     private Task _loops = Task.CompletedTask;
@@ -58,7 +59,6 @@ internal sealed class DirectoryRun : IDisposable
     public void Dispose()
     {
         Sync.Dispose();
-        _wake.Dispose();
         _stopping.Dispose();
         _aborted.Dispose();
     }
@@ -78,7 +78,7 @@ internal sealed class DirectoryRun : IDisposable
         _loops = Task.WhenAll(
             GuardAsync(PollAsync, fail),
             GuardAsync(KeepHeadroomAsync, fail),
-            RunIsolatedAsync(() => GuardAsync(WorkAsync, fail))
+            RoundThread.RunAsync(() => GuardAsync(WorkAsync, fail))
         );
     }
 
@@ -107,13 +107,8 @@ internal sealed class DirectoryRun : IDisposable
         }
     }
 
-    private void Wake()
-    {
-        if (_wake.CurrentCount == 0)
-        {
-            _wake.Release();
-        }
-    }
+    // Unlike a semaphore, a channel resumes the round's thread without going through the thread pool.
+    private void Wake() => _wake.Writer.TryWrite(true);
 
     private async Task<bool> GuardAsync(Func<Task> loop, Action<string> fail)
     {
@@ -171,7 +166,7 @@ internal sealed class DirectoryRun : IDisposable
         bool hasUnwatchedLinks = false;
         while (true)
         {
-            await _wake.WaitAsync(_stopping.Token);
+            await _wake.Reader.ReadAsync(_stopping.Token);
             await Sync.WorkAsync(_aborted.Token);
             if (Sync.Problem is { } problem && problem != reported)
             {

@@ -19,6 +19,9 @@ internal sealed record RunDatabases(
     /// <summary>Orders commits after the files of the replicated directories. Null if there are none.</summary>
     internal IFileBarrier? Barrier { get; init; }
 
+    /// <inheritdoc cref="DirectorySync.Notify"/>
+    internal Action<Action<string?>>? Notify { get; init; }
+
     /// <summary>Is notified when a file becomes a database. Null if there are no replicated directories.</summary>
     internal IFileHints? Hints { get; init; }
 

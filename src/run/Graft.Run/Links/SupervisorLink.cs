@@ -79,6 +79,9 @@ internal sealed class SupervisorLink(Socket socket) : IDisposable
         Send(bytes, []);
     }
 
+    /// <summary>Asks for quiet reports, and passes the descriptors that reveal the end of a quiet period.</summary>
+    internal void WatchQuiet(int[] descriptors) => Send(NodeMessage.WatchQuiet, 0, isYes: false, descriptors);
+
     internal void ReportMajority(bool hasMajority) => Send(NodeMessage.Majority, 0, hasMajority);
 
     /// <summary>Passes a <c>graft exec</c> connection to the supervisor, which takes over from then on.</summary>

@@ -352,6 +352,7 @@ internal sealed class ProgramRunner(
                 databases with
                 {
                     Barrier = tracked?.Sync,
+                    Notify = tracked is null ? null : tracked.Sync.Notify,
                     Hints = tracked?.Sync,
                     SyncEnded = SyncEnded,
                     Stage = directories is null ? null : directories.StageAsync,

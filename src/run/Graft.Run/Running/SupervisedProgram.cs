@@ -357,7 +357,8 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
                     Link.Decide(message.Header.Number, isCommitted: true);
                     break;
                 case SupervisorMessage.Barrier:
-                    _ = DecideBarrierAsync(message.Header.Number, (BarrierKind)message.Header.Flags);
+                    control?.OnBarrier(message.Body.Span);
+                    DecideBarrier(message.Header.Number, (BarrierKind)message.Header.Flags);
                     break;
                 case SupervisorMessage.Synced:
                     Databases.Hints?.AddSynced(message.Header.Number);
@@ -401,20 +402,19 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         Link.Decide(number, isCommitted: true);
     }
 
-    private async Task DecideBarrierAsync(ulong number, BarrierKind kind)
+    private void DecideBarrier(ulong number, BarrierKind kind)
     {
-        using ApplicationDelays.Wait? delay = kind == BarrierKind.Command ? null : Databases.Delays.Begin();
+        ApplicationDelays.Wait? delay = kind == BarrierKind.Command ? null : Databases.Delays.Begin();
         long began = Stopwatch.GetTimestamp();
-        string? refusal;
-        try
+        (Databases.Notify ?? (static passed => passed(null)))(refusal =>
         {
-            refusal = Databases.Barrier is { } barrier ? await barrier.WaitAsync(_ended.Token) : null;
-        }
-        catch (Exception failure) when (failure is OperationCanceledException or IOException)
-        {
-            refusal = failure.Message;
-        }
+            SendDecision(number, kind, began, refusal);
+            delay?.Dispose();
+        });
+    }
 
+    private void SendDecision(ulong number, BarrierKind kind, long began, string? refusal)
+    {
         Link.Decide(number, refusal is null);
         if (kind == BarrierKind.Sync)
         {
@@ -439,6 +439,7 @@ internal sealed class SupervisedProgram : IRunControl, IAsyncDisposable
         }
         else
         {
+            Control?.OnHello(body);
             _accepted.TrySetResult();
         }
     }

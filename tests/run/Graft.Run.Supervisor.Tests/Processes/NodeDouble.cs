@@ -162,6 +162,9 @@ internal sealed class NodeDouble : IDisposable
 
     internal int Barriers { get; private set; }
 
+    /// <summary>The body of the latest barrier.</summary>
+    internal byte[] BarrierBody { get; private set; } = [];
+
     /// <summary>The inode numbers of the reported syncs.</summary>
     internal ConcurrentQueue<ulong> Synced { get; } = [];
 
@@ -226,6 +229,15 @@ internal sealed class NodeDouble : IDisposable
         _node.Send(bytes);
         WaitFor(() => !_replies.IsEmpty);
         return _replies.TryDequeue(out ByteRange[]? reply) ? reply : null;
+    }
+
+    /// <summary>Asks for quiet reports, and waits until the supervisor has read the message.</summary>
+    internal void Watch(QuietWatch watch)
+    {
+        byte[] bytes = new byte[MessageHeader.Size];
+        new MessageHeader(0, (byte)NodeMessage.WatchQuiet, 0, 0, 0).Write(bytes);
+        Assert.Equal(bytes.Length, PassedFiles.Send((int)_node.Handle, bytes, watch.Descriptors));
+        Request(NodeMessage.Settle);
     }
 
     /// <summary>While holding, barriers and requests to stage a file aren't decided.</summary>
@@ -366,6 +378,7 @@ internal sealed class NodeDouble : IDisposable
 
             lock (_lock)
             {
+                BarrierBody = message.Kind == (byte)SupervisorMessage.Barrier ? body : BarrierBody;
                 Barriers += message.Kind == (byte)SupervisorMessage.Barrier ? 1 : 0;
                 Take(message, body);
             }
