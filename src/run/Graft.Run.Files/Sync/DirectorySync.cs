@@ -262,7 +262,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     {
         try
         {
-            mayFlush &= !IsWiped();
+            mayFlush &= !IsReplaced();
             string? failure = mayFlush ? await FlushAsync(cancellation) : null;
             _isComplete = mayFlush && failure is null;
             return failure;
@@ -274,15 +274,6 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             Dispose();
             _context.Manifest.EndRun(_context.NowNs, _isComplete);
         }
-    }
-
-    /// <summary>Returns whether an outside process has deleted or replaced a root or a database.</summary>
-    internal bool IsWiped()
-    {
-        _tracker.Refresh();
-        return _context.Roots.Any(_context.Local.IsReplaced)
-            || _tracker.Databases.HasDeleted
-            || _tracker.Databases.FindReplaced() is not null;
     }
 
     /// <summary>Estimates the size of the changes that the tree doesn't have yet. Thread-safe.</summary>
@@ -461,6 +452,30 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         }
 
         return Volatile.Read(ref _stopReason);
+    }
+
+    // Returns whether an outside process has deleted or replaced a root or a database.
+    private bool IsReplaced() =>
+        IsWiped() || _context.Roots.Any(_context.Local.IsReplaced) || _tracker.Databases.FindReplaced() is not null;
+
+    // Only a deletion can be the end of an rm -rf. A replacement by a rename has deleted no other files.
+    private bool IsWiped()
+    {
+        _tracker.Refresh();
+        return _context.Roots.Any(IsDeleted) || _tracker.Databases.HasDeleted;
+    }
+
+    // The former directory is still open. Its link count would be simpler, but overlayfs may report a constant one.
+    private bool IsDeleted(TreePath root)
+    {
+        try
+        {
+            return _context.Local.IsReplaced(root) && _context.Local.List(root) is null or [];
+        }
+        catch (IOException)
+        {
+            return true;
+        }
     }
 
     private bool IsSweepDue() => _context.Time.GetElapsedTime(Volatile.Read(ref _lastSweep)) >= SweepPause;

@@ -298,9 +298,9 @@ internal sealed class SyncRound
             fits ? commit : null
         );
         await (fits ? default : _sender.ApplyAsync(publication.LateRemovals));
-        if (publication.Moves is { } moves)
+        if (KeepsDeleted && publication.Vanished.Length > 0)
         {
-            _trash.OnPublished(moves, _context.Tree.TrashSize - before);
+            _trash.OnPublished(publication.Moves, _context.Tree.TrashSize - before);
         }
 
         Array.ForEach(publication.Nodes, Record);

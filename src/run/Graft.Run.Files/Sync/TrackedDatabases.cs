@@ -24,7 +24,10 @@ internal sealed class TrackedDatabases
     internal IEnumerable<TreePath> Paths => _databases.Select(static each => each.Key);
 
     /// <summary>Whether a database was deleted without a release, even if a new file has its inode number.</summary>
-    internal bool HasDeleted => _databases.Any(static each => each.Value is { WasDeleted: true, File: not null });
+    internal bool HasDeleted =>
+        _databases.Any(each =>
+            each.Value.File is not null && (each.Value.WasDeleted || TryStat(each.Key) is { Kind: LocalKind.Missing })
+        );
 
     /// <param name="path">The database.</param>
     /// <param name="emptyAt">The tracker's sequence number if the file is empty, or else 0.</param>

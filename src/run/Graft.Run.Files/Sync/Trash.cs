@@ -39,6 +39,9 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     private long _retryAt = long.MinValue;
     private long _warnAt = long.MinValue;
 
+    // The timestamp until which the run's latest deletion is recent. The trash may be off, or have expired the entry.
+    private long _recentUntil = long.MinValue;
+
     /// <summary>Whether <see cref="ExpireAsync"/> is needed.</summary>
     internal bool IsExpiryDue =>
         tree.OldestDeletion is { } oldest
@@ -63,7 +66,8 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     /// <summary>Plans the operations that set or clear <see cref="AwaitsRestore"/>.</summary>
     internal static PlannedOperation[] PlanAwaiting(bool awaits) =>
         [
-            new(default, batch => batch.TryAddIncomplete(TrashFolder.Parent, awaits)),
+            new(default, static batch => batch.TryAddDirectory(TreePath.Trash, default)),
+            new(default, batch => batch.TryAddDirectory(TrashFolder.Parent, default, isIncomplete: awaits)),
             new(default, batch => batch.TryAddRestoring(awaits)),
         ];
 
@@ -89,11 +93,15 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
         return new TrashMoves(tree, draft, folder, _peaks.Record(), vanished);
     }
 
-    /// <summary>Records a publication, which has added the given amount to the trash.</summary>
-    internal void OnPublished(TrashMoves moves, TreeSize added)
+    /// <summary>Records a publication with deletions, which has added the given amount to the trash.</summary>
+    internal void OnPublished(TrashMoves? moves, TreeSize added)
     {
-        _newest = (moves.Folder, _newest is var (folder, size) && folder == moves.Folder ? size + added : added);
-        OnLost(moves.Lost, "the path would be too long for the trash");
+        _recentUntil = After(WipePeriod);
+        if (moves is not null)
+        {
+            _newest = (moves.Folder, _newest is var (folder, size) && folder == moves.Folder ? size + added : added);
+            OnLost(moves.Lost, "the path would be too long for the trash");
+        }
     }
 
     /// <summary>Logs the deletions that bypass the trash, if there are any.</summary>
@@ -195,7 +203,10 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     /// <summary>Keeps the application from starting if a wipe may have caused the latest deletions.</summary>
     internal async ValueTask HoldAfterWipeAsync()
     {
-        if (!Array.Exists(TrashFolder.List(tree), folder => time.GetUtcNow() - folder.End < WipePeriod))
+        if (
+            time.GetTimestamp() >= _recentUntil
+            && !Array.Exists(TrashFolder.List(tree), folder => time.GetUtcNow() - folder.End < WipePeriod)
+        )
         {
             return;
         }

@@ -6,12 +6,18 @@ internal sealed class TrashRestoration
     private readonly ITreeReader _tree;
     private readonly TreePath[] _folders;
     private readonly bool _isCopy;
+    private readonly Func<TreePath, bool, bool>? _isExcluded;
     private readonly List<PlannedOperation> _discards = [];
     private readonly List<PlannedOperation> _moves = [];
 
-    private TrashRestoration(ITreeReader tree, TreePath[] newestFirst, bool isCopy)
+    private TrashRestoration(
+        ITreeReader tree,
+        TreePath[] newestFirst,
+        bool isCopy,
+        Func<TreePath, bool, bool>? isExcluded = null
+    )
     {
-        (_tree, _folders, _isCopy) = (tree, newestFirst, isCopy);
+        (_tree, _folders, _isCopy, _isExcluded) = (tree, newestFirst, isCopy, isExcluded);
         Visit(default, newestFirst, moved: null);
     }
 
@@ -34,7 +40,14 @@ internal sealed class TrashRestoration
     /// <param name="age">The length of the period. Zero selects nothing.</param>
     /// <param name="now">The end of the period, unless the application is waiting after a wipe.</param>
     /// <param name="isCopy">Whether the entries go to an empty directory, where every path is free.</param>
-    internal static TrashRestoration Select(ITreeReader tree, TimeSpan age, DateTimeOffset now, bool isCopy = false)
+    /// <param name="isExcluded">Returns whether to omit a path, given whether it is a directory.</param>
+    internal static TrashRestoration Select(
+        ITreeReader tree,
+        TimeSpan age,
+        DateTimeOffset now,
+        bool isCopy = false,
+        Func<TreePath, bool, bool>? isExcluded = null
+    )
     {
         // The command that Graft suggests after a wipe must still work when the operator arrives hours later.
         TrashFolder[] folders = TrashFolder.List(tree);
@@ -47,7 +60,8 @@ internal sealed class TrashRestoration
                     .Select(static folder => folder.Path)
                     .Reverse(),
             ],
-            isCopy
+            isCopy,
+            isExcluded
         );
     }
 
@@ -87,9 +101,13 @@ internal sealed class TrashRestoration
                 Skipped += merges && IsDirectory(newest) ? 0 : 1;
                 Visit(path, merges ? directories : [], moved: null);
             }
-            else if (!IsDirectory(newest) && DatabaseCompanions.IsCompanion(path, IsDatabase))
+            else if (
+                (!IsDirectory(newest) && DatabaseCompanions.IsCompanion(path, IsDatabase))
+                || _isExcluded?.Invoke(path, IsDirectory(newest)) == true
+            )
             {
-                // A WAL or journal from another moment would corrupt the database.
+                // A WAL or journal from another moment would corrupt the database. An excluded entry would reach no
+                // machine's directory, and could never be deleted again.
                 _discards.AddRange(isCarried ? [new(path, batch => batch.TryAddDelete(newest.Path))] : []);
             }
             else if (_isCopy || !path.IsRoot)

@@ -307,16 +307,17 @@ internal sealed partial class BatchApplier(TreeState state, TreeLimits limits)
             return $"'{from}' can't be moved to '{to}', because a path would exceed {TreePath.BytesMax} bytes.";
         }
 
-        // Transactions must still be able to name each database.
-        bool hidesDatabase = View
-            .Files.Values.Select(file => View.PathOf(View[file.Entry]))
-            .Any(path =>
-                path.IsAtOrBelow(from)
-                && (
-                    path.Bytes.Length - from.Bytes.Length + to.Bytes.Length > PageCommand.NameBytesMax
-                    || !Utf8.IsValid(to.Bytes.Span)
-                )
-            );
+        // Transactions must still be able to name each database. Every deletion is a move, so skip ordinary files.
+        bool hidesDatabase =
+            node.Kind is TreeEntryKind.Directory or TreeEntryKind.Database
+            && View.Files.Values.Select(file => View.PathOf(View[file.Entry]))
+                .Any(path =>
+                    path.IsAtOrBelow(from)
+                    && (
+                        path.Bytes.Length - from.Bytes.Length + to.Bytes.Length > PageCommand.NameBytesMax
+                        || !Utf8.IsValid(to.Bytes.Span)
+                    )
+                );
         return hidesDatabase
             ? $"'{from}' can't be moved to '{to}', because the path of a database must be UTF-8 of at most "
                 + $"{PageCommand.NameBytesMax} bytes."

@@ -50,7 +50,7 @@ internal sealed class ProgramApi(
                     .. new ProgramApi(options, data, cluster, vitals, output).CreateRoutes(
                         new RestoreApi(options, data, cluster.Options, maintenance)
                     ),
-                    .. new TrashApi(data, maintenance).CreateRoutes(),
+                    .. new TrashApi(options, data, maintenance).CreateRoutes(),
                 ],
         };
 

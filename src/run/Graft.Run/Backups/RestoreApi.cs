@@ -66,6 +66,16 @@ internal sealed class RestoreApi(
         await exchange.RespondJsonAsync(json => JsonTree.Write(json, new JsonObject { ["index"] = index }));
     }
 
+    /// <summary>Returns the test for the paths that a restore omits, given whether the path is a directory.</summary>
+    internal static Func<TreePath, bool, bool> ParseExcludes(ProgramOptions options)
+    {
+        ExcludePatterns excludes = ExcludePatterns.Parse(options.Excludes);
+        return (path, isDirectory) =>
+            !path.IsRoot
+            && !options.Databases.Any(database => TreePath.Of(database.Name).IsAtOrBelow(path))
+            && excludes.IsExcludedInTree(path.Bytes.Span, isDirectory);
+    }
+
     private static RequestRefusedException Rejected(RequestContext exchange, int status, string message)
     {
         exchange.SetHeader(Failures.Outcome, Failures.Rejected);
@@ -153,12 +163,14 @@ internal sealed class RestoreApi(
     private async Task RestoreRootsAsync(RequestContext exchange, string path)
     {
         await using FileStream bundle = File.OpenRead(path);
-        ExcludePatterns excludes = ExcludePatterns.Parse(options.Excludes);
+        Func<TreePath, bool, bool> isExcluded = ParseExcludes(options);
 
         // A backup that release 0.4.0 wrote during a rolling upgrade may include the trash.
         IEnumerable<TreeItem> items = TreeBundle
             .Read(bundle)
-            .Where(item => item.Path.Root != TreePath.Trash && !IsExcluded(item, excludes));
+            .Where(item =>
+                item.Path.Root != TreePath.Trash && !isExcluded(item.Path, item.Kind == TreeEntryKind.Directory)
+            );
         Dictionary<TreePath, TreeEntryKind> kinds = await Task.Run(
             () =>
             {
@@ -180,11 +192,6 @@ internal sealed class RestoreApi(
             "The application's files may be incomplete, and then it stays stopped until the restore is repeated"
         );
     }
-
-    private bool IsExcluded(TreeItem item, ExcludePatterns excludes) =>
-        !item.Path.IsRoot
-        && !options.Databases.Any(database => TreePath.Of(database.Name).IsAtOrBelow(item.Path))
-        && excludes.IsExcludedInTree(item.Path.Bytes.Span, isDirectory: item.Kind == TreeEntryKind.Directory);
 
     private TreeItem Check(TreeItem item)
     {

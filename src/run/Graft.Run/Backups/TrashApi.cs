@@ -7,9 +7,10 @@ using Microsoft.AspNetCore.Http;
 namespace Graft.Run;
 
 /// <summary>The routes of <c>graft restore --deleted</c>, under <c>/api/v1/program/deleted</c>.</summary>
+/// <param name="options">The application's options.</param>
 /// <param name="data">The replica.</param>
 /// <param name="maintenance">Returns the host of maintenance runs, or null while the cluster is starting.</param>
-internal sealed class TrashApi(ProgramData data, Func<IProgramMaintenance?> maintenance)
+internal sealed class TrashApi(ProgramOptions options, ProgramData data, Func<IProgramMaintenance?> maintenance)
 {
     private const string Path = "/api/v1/program/deleted";
     private const int ExamplesMax = 10;
@@ -60,6 +61,9 @@ internal sealed class TrashApi(ProgramData data, Func<IProgramMaintenance?> main
         return new RequestRefusedException(status, $"nothing was restored: {reason}");
     }
 
+    private TrashRestoration Select(ITreeReader tree, TimeSpan age, DateTimeOffset now) =>
+        TrashRestoration.Select(tree, age, now, isExcluded: RestoreApi.ParseExcludes(options));
+
     private async Task CopyAsync(RequestContext exchange)
     {
         TimeSpan age = ReadAge(exchange);
@@ -93,7 +97,7 @@ internal sealed class TrashApi(ProgramData data, Func<IProgramMaintenance?> main
                 );
             }
 
-            (selected, isAwaited) = (TrashRestoration.Select(tree, age, now), Trash.AwaitsRestore(tree));
+            (selected, isAwaited) = (Select(tree, age, now), Trash.AwaitsRestore(tree));
         }
 
         if (!isDryRun && (isAwaited || selected.Entries.Count > 0))
@@ -130,7 +134,7 @@ internal sealed class TrashApi(ProgramData data, Func<IProgramMaintenance?> main
                     Task.Run(
                         async () =>
                         {
-                            selected = TrashRestoration.Select(data.Machine.Tree, age, now);
+                            selected = Select(data.Machine.Tree, age, now);
                             await selected.ApplyAsync(run, TimeProvider.System);
                             isDone = true;
                         },

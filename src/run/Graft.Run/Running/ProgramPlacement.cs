@@ -26,9 +26,9 @@ internal sealed class ProgramPlacement(
 )
 {
     private const string AwaitingRestore =
-        "A replicated directory or database was deleted or replaced from outside, just after other files were deleted. "
-        + "To get those files back, run graft restore --deleted 2m, or a longer time if the deletions took longer. To "
-        + "accept the deletions, run graft restore --deleted 0s.";
+        "A replicated directory or database was deleted from outside, just after other files were deleted. To get "
+        + "those files back, run graft restore --deleted 2m, or a longer time if the deletions took longer. If the "
+        + "trash doesn't have them, restore a backup. To accept the deletions, run graft restore --deleted 0s.";
 
     private static readonly TimeSpan InventoryWaitMax = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);

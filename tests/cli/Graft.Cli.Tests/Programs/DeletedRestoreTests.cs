@@ -65,6 +65,30 @@ public sealed class DeletedRestoreTests
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task Only_a_copy_has_the_paths_that_were_excluded_after_their_deletion()
+    {
+        await using ApplicationServer node = await StartAsync();
+        TreePath stored = TrashFolder.List(node.Tree)[0].Path.Child("data/secret.log"u8);
+        await node.MaintainAsync(
+            async (run, _) =>
+            {
+                TreeBatch batch = run.NewBatch();
+                batch.TryAddPublish(stored, new EntryAttributes(0x180, 0, 0, 0), size: 0, upload: 0, blocks: 0);
+                await run.SendAsync(batch);
+            },
+            CancellationToken.None
+        );
+
+        TestTerminal restore = await node.RunAsync("restore", "--deleted", "1h", "--yes");
+        await node.RunAsync("restore", "--deleted", "1h", "--to", node.PathOf("copy"));
+
+        Assert.StartsWith("restored 1 file ", restore.Out, StringComparison.Ordinal);
+        Assert.False(node.Tree.TryFind(TreePath.Of("data/secret.log"), out _));
+        Assert.Contains("data/secret.log=", ReadFiles(node.PathOf("copy")));
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task The_deletions_of_a_wipe_can_be_accepted()
     {
         await using ApplicationServer node = await StartAsync();

@@ -289,6 +289,34 @@ public sealed partial class DirectorySyncTests
     }
 
     [Theory]
+    [InlineData(59, true)]
+    [InlineData(61, false)]
+    public async Task Without_a_trash_the_application_also_waits_after_a_wipe(int seconds, bool waits)
+    {
+        await BeginRunAsync(_context with { Trash = _context.Trash with { Retention = TimeSpan.Zero } });
+
+        await WipeAsync(TimeSpan.FromSeconds(seconds));
+        Assert.Equal((waits, waits), (Tree.IsRestoring, Trash.AwaitsRestore(Tree)));
+        await RestoreAsync(TimeSpan.Zero);
+
+        Assert.Equal((false, 0), (Tree.IsRestoring, Tree.TrashSize.Files));
+    }
+
+    [Fact]
+    public async Task The_application_does_not_wait_after_a_file_is_renamed_over_its_database()
+    {
+        (ModelInode database, ModelInode file) = (await AddDatabaseAsync("app.db"), Write(_files.Root, [1]));
+        await CommitAsync();
+        await DeleteSlowlyAsync(file);
+
+        _files.Rename(Write(_files.Root, [2], "other.db"), _files.Root, database.Name);
+        await _sync.EndAsync(mayFlush: true, CancellationToken.None);
+
+        Assert.False(Tree.IsRestoring);
+        Assert.Equal(database.Data, _log.Read("r/app.db"));
+    }
+
+    [Theory]
     [InlineData(120, "r/app.db r/file")]
     [InlineData(0, "r/app.db")]
     public async Task A_restore_ends_the_wait_even_hours_later_on_a_full_cluster(int seconds, string expected)

@@ -51,6 +51,24 @@ public sealed partial class ProgramDirectoriesTests
     }
 
     [Fact]
+    public async Task The_application_restarts_with_the_clusters_files_after_a_rename_has_replaced_its_directory()
+    {
+        _first.Write("photo", "1");
+        _first.Write("session", "2");
+        await _first.StartAsync();
+        File.Delete(_first["session"]);
+        await _first.CommitAsync();
+
+        Directory.Move(_first.Root.Path, Path.Join(_first.Home, "previous"));
+        Directory.CreateDirectory(_first.Root.Path);
+        await _first.StopAsync();
+        Assert.False(_log.Machine.Tree.IsRestoring);
+        await _first.StartAsync();
+
+        Assert.Equal("1", _first.Read("photo"));
+    }
+
+    [Fact]
     public async Task The_trash_of_release_0_6_is_part_of_a_backup_and_returns_before_the_next_run()
     {
         _first.Write("album/photo", "1");
