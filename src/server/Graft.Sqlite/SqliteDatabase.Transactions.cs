@@ -43,23 +43,6 @@ public sealed partial class SqliteDatabase
     ) => _numbered.SendNumberedAsync(options => ReplicateAsync(request, options, cancellation), number, cancellation);
 
     /// <summary>
-    /// Like <see cref="WriteAsync"/>, but retries like <see cref="ExecuteOnceAsync"/>. Without a session in the
-    /// options, this node assigns a number.
-    /// </summary>
-    internal ValueTask<EncodedWrite> WriteOnceAsync(
-        byte[] command,
-        string? user,
-        CommandSender? sender,
-        WriteOptions options,
-        CancellationToken cancellation
-    ) =>
-        _numbered.SendNumberedAsync(
-            each => WriteAsync(command, user, sender, each, cancellation),
-            options,
-            cancellation
-        );
-
-    /// <summary>
     /// Begins an interactive transaction on this node. The transaction stays open until it is committed or rolled back.
     /// </summary>
     /// <remarks>The transaction sees everything that was committed on any node before this call.</remarks>
@@ -83,18 +66,7 @@ public sealed partial class SqliteDatabase
     )
     {
         CallerContext.Leave();
-        OpenTransaction open = await OpenAsync(SqlTransactionOptions.Validate(options), timeout, cancellation);
-        return new SqlTransaction(new LocalTransaction(this, open));
-    }
-
-    /// <inheritdoc cref="BeginAsync"/>
-    internal async ValueTask<OpenTransaction> OpenAsync(
-        SqlTransactionOptions options,
-        TimeSpan timeout,
-        CancellationToken cancellation
-    )
-    {
-        CallerContext.Leave();
+        options = SqlTransactionOptions.Validate(options);
         options = timeout > TimeSpan.Zero ? options with { LockTimeout = timeout } : options;
         await AgreeBeforeAsync(timeout, cancellation);
         await RequireConnectionsAsync("begin a transaction", timeout, cancellation);
@@ -125,7 +97,7 @@ public sealed partial class SqliteDatabase
         }
 
         open.BeganAt = fresh.Applied;
-        return open;
+        return new SqlTransaction(new LocalTransaction(this, open));
 
         async ValueTask AskAsync(CancellationToken token)
         {

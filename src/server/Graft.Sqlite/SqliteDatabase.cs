@@ -102,39 +102,20 @@ public sealed partial class SqliteDatabase
     )
     {
         CallerContext.Leave();
-        return (
-            await WriteAsync(SqlWire.Encode(request), request.User, request.Sender, options, cancellation)
-        ).Decode();
-    }
-
-    /// <summary>Like <see cref="ExecuteAsync"/>, for an encoded request.</summary>
-    /// <param name="command">The command, which must never be modified again.</param>
-    /// <param name="user">The account that the command names, if any.</param>
-    /// <param name="sender">The client to authorize at the command's log position, if any.</param>
-    /// <param name="options">The deadline and session.</param>
-    /// <param name="cancellation">Cancels the wait. The request may still take effect.</param>
-    /// <inheritdoc cref="ExecuteAsync" path="/exception"/>
-    internal async ValueTask<EncodedWrite> WriteAsync(
-        byte[] command,
-        string? user,
-        CommandSender? sender,
-        WriteOptions options,
-        CancellationToken cancellation
-    )
-    {
-        CallerContext.Leave();
         await AgreeBeforeAsync(options.Timeout, cancellation);
 
         // The retry of a request that an older node has accepted only fetches the first result, so no check applies.
         if (
             Machine.Conversion.BlocksConnections
-            && FindBlockedAction(command) is { } action
+            && (request.Connection is not null || (request.ExpectsRowCounts && !Machine.ExpectsRowCounts))
             && !await Group.Sessions.IsSettledAsync(options, cancellation)
         )
         {
+            string action = request.Connection is null ? "check row counts" : SqliteStateMachine.WriteOnConnection;
             await RequireConnectionsAsync(action, options.Timeout, cancellation);
         }
 
+        byte[] command = SqlWire.Encode(request);
         byte[]? atomic = Machine.MakeTransactionAtomic(command, out bool isUnsafe);
         command = atomic ?? command;
         command = Machine.RemoveItemsWithSurplus(command) ?? command;
@@ -143,21 +124,9 @@ public sealed partial class SqliteDatabase
             throw new RejectedException(RejectReason.Malformed, TransactionPrecheck.NotAlone);
         }
 
-        WriteResult result = await SubmitAsync(command, sender, options, cancellation);
-        return new EncodedWrite(ResultFor(user, result), result.Index, WasMadeAtomic: atomic is not null);
-    }
-
-    private string? FindBlockedAction(byte[] command)
-    {
-        if (SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body) != SqlCommandKind.Statements)
-        {
-            return null;
-        }
-
-        bool expectsRowCounts = SqlCommandCodec.ReadHead(body, out SqlItemReader items).ExpectsRowCounts;
-        return ConnectionParameter.Read(items) is not null ? SqliteStateMachine.WriteOnConnection
-            : expectsRowCounts && !Machine.ExpectsRowCounts ? "check row counts"
-            : null;
+        WriteResult result = await SubmitAsync(command, request.Sender, options, cancellation);
+        SqlAnswer answer = SqlWire.DecodeAnswer(ResultFor(request.User, result));
+        return new SqlWritten(atomic is null ? answer : TransactionPrecheck.MarkRollback(answer), result.Index);
     }
 
     /// <summary>
@@ -476,39 +445,6 @@ public sealed partial class SqliteDatabase
         );
         Machine.Named.ThrowIfRetired();
         return await Machine.Queries.OpenStreamAsync(query, new QueryContext(fresh.Applied), cancellation);
-    }
-
-    /// <summary>
-    /// Like <see cref="StreamAsync"/>, for an encoded query. The caller may resume on a poller thread, and so must not
-    /// block.
-    /// </summary>
-    /// <exception cref="SqlFormatException">The query is malformed.</exception>
-    /// <inheritdoc cref="QueryAsync" path="/exception"/>
-    internal async ValueTask<EncodedRead> ReadAsync(
-        ReaderQuery query,
-        ReadConsistency consistency,
-        TimeSpan timeout,
-        CancellationToken cancellation
-    )
-    {
-        CallerContext.Leave();
-        QueryResult fresh = await Group.ReadAsync(
-            ask: null,
-            default,
-            consistency,
-            timeout,
-            isServed: true,
-            cancellation
-        );
-        Machine.Named.ThrowIfRetired();
-        try
-        {
-            return await Machine.Queries.ReadAsync(query, new QueryContext(fresh.Applied), cancellation);
-        }
-        catch (Exception failure) when (failure is SqliteException or InvalidOperationException)
-        {
-            throw new QueryFailedException(failure);
-        }
     }
 
     private async ValueTask<WriteResult> SubmitAsync(

@@ -51,34 +51,8 @@ internal static class SqlCommandCodec
         return writer.TakeArray();
     }
 
-    /// <summary>Creates a statements command from the output of <see cref="SqlItems.Write"/>.</summary>
-    internal static byte[] Encode(
-        string? user,
-        byte flags,
-        long stepBudget,
-        TimeSpan timeLimit,
-        int answerBytesMax,
-        ReadOnlySpan<byte> items
-    )
-    {
-        SqlFormat.CheckAtLeast(stepBudget, SqlFormat.StepsPerUnit);
-        long units = UnitsOf(stepBudget, timeLimit);
-        int prefix = (user is null ? 0 : 2 + SqlByteWriter.SizeOfText(user)) + 2;
-        using var writer = new SqlByteWriter(checked(prefix + SizeOfHead(units, answerBytesMax) + items.Length));
-        if (user is not null)
-        {
-            WriteAs(writer, user);
-        }
-
-        writer.Write(SqlFormat.Version);
-        writer.Write((byte)SqlCommandKind.Statements);
-        WriteHead(writer, flags, units, answerBytesMax);
-        items.CopyTo(writer.Take(items.Length));
-        return writer.TakeArray();
-    }
-
     /// <summary>Creates a transaction's call from the output of <see cref="SqlItems.Write"/>.</summary>
-    internal static byte[] EncodeCall(byte flags, int answerBytesMax, ReadOnlySpan<byte> items)
+    private static byte[] EncodeCall(byte flags, int answerBytesMax, ReadOnlySpan<byte> items)
     {
         using var writer = new SqlByteWriter(checked(SizeOfHead(units: 1, answerBytesMax) + items.Length));
         WriteHead(writer, flags, units: 1, answerBytesMax);

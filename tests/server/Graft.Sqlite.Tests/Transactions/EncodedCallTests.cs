@@ -17,14 +17,14 @@ public sealed class EncodedCallTests
                 SqliteDatabase leader = at("a");
                 await QueryAsync(leader, Read);
 
-                ValueTask<EncodedRead> before = ReadAsync(leader, Read, ReadConsistency.Lease);
+                ValueTask<SqlStream> before = leader.StreamAsync(Query(Read), ReadConsistency.Lease);
                 bool wasImmediate = before.IsCompleted;
-                string first = Text((await before).Result);
-                EncodedWrite written = await leader.WriteOnceAsync(Command(Add), null, null, default, default);
-                EncodedRead after = await ReadAsync(leader, Read, ReadConsistency.Lease);
+                string first = await TextAsync(await before);
+                SqlWritten written = await leader.ExecuteAsync(TestDatabase.Request(Add));
+                SqlStream after = await leader.StreamAsync(Query(Read), ReadConsistency.Lease);
 
                 Assert.True(wasImmediate);
-                Assert.Equal(("0", "1"), (first, Text(after.Result)));
+                Assert.Equal(("0", "1"), (first, await TextAsync(after)));
                 Assert.True(after.Applied >= written.Index);
             }
         );
@@ -38,14 +38,14 @@ public sealed class EncodedCallTests
             {
                 await QueryAsync(at(node), Read);
 
-                ValueTask<EncodedRead> reading = ReadAsync(at(node), "SELECT zeroblob(300000)", default);
+                ValueTask<SqlStream> reading = at(node).StreamAsync(Query("SELECT zeroblob(300000)"));
                 bool wasImmediate = reading.IsCompleted;
-                EncodedRead read = await reading;
+                SqlStream read = await reading;
+                List<SqlAnswer> chunks = await read.Pieces.ToListAsync();
 
-                await using StreamingResult stream = read.Stream!;
                 Assert.False(wasImmediate);
-                Assert.True(read.Result.IsEmpty);
-                Assert.True((await stream.TakeAsync()).Bytes.Length > 300_000);
+                Assert.IsNotType<WholeAnswer>(read.Pieces);
+                Assert.Equal(300_000, Assert.IsType<SqlRows>(chunks[0].Results[0])[0][0].Bytes.Length);
             }
         );
 
@@ -104,7 +104,8 @@ public sealed class EncodedCallTests
         Play(
             async (_, at) =>
             {
-                OpenTransaction open = await at(node).OpenAsync(Locking with { IsServed = true }, default, default);
+                await using SqlTransaction transaction = await at(node).BeginAsync(Locking with { IsServed = true });
+                OpenTransaction open = at(node).Machine.Transactions.Find(transaction.Id)!;
 
                 await open.CallAsync(Call(Add), TimeSpan.Zero, default);
                 await Assert.ThrowsAsync<SqlFormatException>(async () =>
@@ -120,7 +121,7 @@ public sealed class EncodedCallTests
         );
 
     [Fact]
-    public void Encoded_items_give_the_same_command_and_call_as_their_request()
+    public void A_command_converts_to_the_same_call_as_its_request()
     {
         var request = new SqlRequest([new SqlStatement(Add)])
         {
@@ -130,29 +131,19 @@ public sealed class EncodedCallTests
             AnswerBytesMax = ResultBytesMax,
         };
 
-        byte[] command = SqlCommandCodec.Encode(
-            request.User,
-            SqlFormat.BindStrictly,
-            request.StepBudget,
-            request.TimeLimit,
-            ResultBytesMax,
-            Query(Add).Items.Span
-        );
+        byte[] command = SqlCommandCodec.Encode(request);
         (byte[] call, TimeSpan timeLimit) = SqlCommandCodec.ToCall(command, ResultBytesMax);
 
-        Assert.Equal(SqlCommandCodec.Encode(request), command);
         Assert.Equal(SqlCommandCodec.EncodeCall(request), call);
         Assert.Equal(request.TimeLimit, timeLimit);
     }
 
-    private static ReaderQuery Query(string sql) => SqlQueryCodec.ForReader(new SqlQuery([new SqlStatement(sql)]));
+    private static SqlQuery Query(string sql) => new([new SqlStatement(sql)]);
 
-    private static byte[] Command(string sql) => SqlWire.Encode(TestDatabase.Request(sql));
-
-    private static byte[] Call(string sql) => SqlCommandCodec.EncodeCall(0, ResultBytesMax, Query(sql).Items.Span);
+    private static byte[] Call(string sql) => SqlCommandCodec.EncodeCall(TestDatabase.Request(sql));
 
     private static string Text(ReadOnlyMemory<byte> result) => TestDatabase.Text(SqlWire.DecodeAnswer(result));
 
-    private static ValueTask<EncodedRead> ReadAsync(SqliteDatabase node, string sql, ReadConsistency consistency) =>
-        node.ReadAsync(Query(sql), consistency, default, default);
+    private static async Task<string> TextAsync(SqlStream stream) =>
+        TestDatabase.Text(await stream.Pieces.SingleAsync());
 }
