@@ -43,6 +43,10 @@ internal sealed record RequestFrame(DriverOperation Operation)
 
     internal bool Has(RequestOptions option) => (Options & option) != 0;
 
+    /// <summary>Returns whether a header has a key under which an earlier attempt may have committed.</summary>
+    internal static bool MayHaveCommitted(ReadOnlySpan<byte> header) =>
+        ((RequestOptions)header[5] & RequestOptions.Resent) != 0 && ReadId(header, 8) != 0;
+
     /// <summary>Decodes a whole frame, except for its values. The result references the input.</summary>
     /// <exception cref="SqlFormatException">The frame is malformed.</exception>
     internal static RequestFrame Decode(ReadOnlyMemory<byte> frame)

@@ -89,7 +89,14 @@ internal sealed class DriverApi(
     internal async ValueTask ReauthenticateAsync(Caller caller, CancellationToken cancellationToken)
     {
         await logins.ExpectAccountsAsync(cancellationToken);
-        if (!caller.IsSameAs(await logins.ConfirmAsync(logins.Renew(caller), default, cancellationToken)))
+        Caller? renewed = await logins.ConfirmAsync(logins.Renew(caller), default, cancellationToken);
+
+        // The database checks the permissions on tables, but the socket's own checks use its original caller.
+        if (
+            !caller.IsSameAs(renewed)
+            || caller.Lacks(RequiredPermission.Reading) != renewed!.Lacks(RequiredPermission.Reading)
+            || caller.Lacks(RequiredPermission.Writing) != renewed.Lacks(RequiredPermission.Writing)
+        )
         {
             throw new RequestRefusedException(
                 StatusCodes.Status503ServiceUnavailable,
@@ -148,6 +155,13 @@ internal sealed class DriverApi(
     private async Task UpgradeAsync(RequestContext exchange)
     {
         await HranaHttp.AuthenticateAsync(exchange, logins);
+
+        // A socket would outlive the session of a cookie, and escape the console's restrictions on writes.
+        if (exchange.Caller.Login is not null && exchange.Request.Headers.Authorization.Count == 0)
+        {
+            throw HranaHttp.Unauthenticated(exchange.Request);
+        }
+
         if (
             exchange.Http.Features.Get<IHttpUpgradeFeature>() is not { IsUpgradableRequest: true } upgrade
             || !Protocol.Equals(exchange.Request.Headers.Upgrade, StringComparison.OrdinalIgnoreCase)

@@ -69,7 +69,14 @@ internal static class DriverHandler
 
     /// <summary>Returns the response to a request that a transport has refused before it could be handled.</summary>
     /// <remarks>An open transaction is rolled back, because the request's token may not have been read.</remarks>
-    internal static async ValueTask<ResponseFrame> RefuseAsync(DriverConnection connection, Exception refusal)
+    /// <param name="connection">The connection.</param>
+    /// <param name="refusal">The reason, which may apply only to this node.</param>
+    /// <param name="mayHaveCommitted">Whether an earlier attempt may have committed.</param>
+    internal static async ValueTask<ResponseFrame> RefuseAsync(
+        DriverConnection connection,
+        Exception refusal,
+        bool mayHaveCommitted = false
+    )
     {
         bool wasOpen = connection.IsInTransaction;
         await connection.DisposeAsync();
@@ -77,6 +84,7 @@ internal static class DriverHandler
         return ResponseFrame.Error(
             wasOpen ? DriverAction.RestartTransaction
                 : error.Code == DriverErrors.Unavailable ? DriverAction.Resend
+                : mayHaveCommitted ? DriverAction.Unknown
                 : DriverAction.Fail,
             DriverErrors.ToFailure(error)
         );

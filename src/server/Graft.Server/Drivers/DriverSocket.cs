@@ -123,6 +123,9 @@ internal sealed class DriverSocket : IAsyncDisposable
         }
 
         _api.IdleSockets.Add(Interlocked.Increment(ref _requests) == 1 ? -1 : 0);
+
+        // The idle time of a transaction must not count as a pause in this request.
+        _reads++;
         SetTimer();
         return true;
     }
@@ -177,19 +180,27 @@ internal sealed class DriverSocket : IAsyncDisposable
         _isReceiving = true;
         try
         {
-            while (_filled < sizeof(uint))
+            await FillAsync(sizeof(uint));
+            long length = BinaryPrimitives.ReadUInt32LittleEndian(_buffer);
+            if (length < RequestFrame.HeaderBytes)
             {
-                _filled += await ReadAsync(_buffer.AsMemory(_filled));
+                throw new IOException("The frame is shorter than its header, so the next one can't be found.");
             }
 
-            long length = BinaryPrimitives.ReadUInt32LittleEndian(_buffer);
-            return length < RequestFrame.HeaderBytes
-                ? throw new IOException("The frame is shorter than its header, so the next one can't be found.")
-                : TakeBuffered() ?? await ReceiveLargeAsync(length);
+            await FillAsync(RequestFrame.HeaderBytes);
+            return TakeBuffered() ?? await ReceiveLargeAsync(length);
         }
         finally
         {
             _isReceiving = false;
+        }
+    }
+
+    private async ValueTask FillAsync(int bytes)
+    {
+        while (_filled < bytes)
+        {
+            _filled += await ReadAsync(_buffer.AsMemory(_filled));
         }
     }
 
@@ -228,12 +239,13 @@ internal sealed class DriverSocket : IAsyncDisposable
         {
             // The client reads the error only after it has sent the whole frame.
             lease!.Dispose();
+            byte[] header = _buffer[..RequestFrame.HeaderBytes];
             while (left > 0)
             {
                 left -= await ReadAsync(_buffer.AsMemory(0, (int)Math.Min(left, BufferBytes)));
             }
 
-            return new ReceivedFrame(default, Refusal: refusal);
+            return new ReceivedFrame(header, Refusal: refusal);
         }
         finally
         {
@@ -288,7 +300,11 @@ internal sealed class DriverSocket : IAsyncDisposable
 
             ResponseFrame response = refusal is null
                 ? await DriverHandler.HandleAsync(_connection, request!, _writer)
-                : await DriverHandler.RefuseAsync(_connection, refusal);
+                : await DriverHandler.RefuseAsync(
+                    _connection,
+                    refusal,
+                    RequestFrame.MayHaveCommitted(frame.Bytes.Span)
+                );
             _hasTransaction = _connection.IsInTransaction;
             Pin(_connection.HasBegunOnNode);
             await _writer.SendAsync(response, Aborted);
@@ -338,7 +354,7 @@ internal sealed class DriverSocket : IAsyncDisposable
         }
     }
 
-    /// <param name="Bytes">The whole frame.</param>
+    /// <param name="Bytes">The whole frame, or only the header of a discarded one.</param>
     /// <param name="Lease">The memory of a large frame.</param>
     /// <param name="Refusal">The reason that the frame was discarded, if it was.</param>
     private readonly record struct ReceivedFrame(

@@ -386,6 +386,20 @@ public sealed class DriverProtocolTests(SecuredServer cluster) : IClassFixture<S
         }
     }
 
+    [Fact]
+    public async Task A_socket_must_reconnect_when_its_account_may_now_write_a_table()
+    {
+        await cluster.SetAsync("bob", "read");
+        using var client = new FrameClient(cluster.First, isSocket: true, SecuredServer.Basic("bob"));
+        string before = await client.RunAsync(Insert);
+
+        await cluster.SetAsync("bob", "read", "write:t");
+        string after = await client.RunAsync(Insert);
+        client.Reconnect();
+
+        Assert.Equal(("Fail 23", "Resend 5", "1"), (before, after, await client.RunAsync(Insert, Count)));
+    }
+
     [Theory]
     [MemberData(nameof(Transports))]
     public async Task Another_account_can_neither_continue_nor_end_a_transaction(bool isSocket)
@@ -430,7 +444,11 @@ public sealed class DriverProtocolTests(SecuredServer cluster) : IClassFixture<S
         ResponseFrame above = await client.RunAsync(Execute("SELECT length(?)", SqlValue.FromBlob(new byte[100_000])));
         ResponseFrame below = await client.RunAsync(Execute("SELECT length(?)", SqlValue.FromBlob(new byte[99_000])));
 
-        Assert.Equal(("Fail 18", "99000"), (Show(above), Show(below)));
+        // Another node may have a higher limit, and so may have committed the first attempt.
+        RequestFrame write = Execute("INSERT INTO t VALUES (?)", SqlValue.FromBlob(new byte[100_000]));
+        ResponseFrame resent = await client.ResendAsync(write with { Session = 1, Number = 1 });
+
+        Assert.Equal(("Fail 18", "99000", "Unknown 18"), (Show(above), Show(below), Show(resent)));
     }
 
     [Fact]

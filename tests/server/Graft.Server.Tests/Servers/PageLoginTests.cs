@@ -229,6 +229,16 @@ public sealed class PageLoginTests(SecuredServer cluster) : IClassFixture<Secure
         Assert.StartsWith("200 ", await AskAsync("/db/execute"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_cookie_does_not_open_a_drivers_socket()
+    {
+        using var client = new FrameClient(cluster.First, isSocket: true, await LogInAsync());
+
+        HttpRequestException error = await Assert.ThrowsAsync<HttpRequestException>(() => client.RunAsync("SELECT 1"));
+
+        Assert.Equal(401, (int?)error.StatusCode);
+    }
+
     // Returns the cookie as a request header.
     private async Task<(string, string)> LogInAsync(string body = Ada)
     {
