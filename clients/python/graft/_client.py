@@ -104,7 +104,8 @@ def _complete(stream: Stream, nodes: Nodes, request: Request) -> Frame | None:
         frame = stream.start(request)
         while True:
             try:
-                response = nodes.exchange(frame)
+                # A closed socket has lost its transaction anyway, and only a key can have an unknown outcome.
+                response = nodes.exchange(frame, request.was_open and request.key is None)
                 if stream.receive(request, response):
                     if not (response.flags & LEADER or stream.transaction):
                         nodes.seek_leader(response.leader)

@@ -76,14 +76,17 @@ class Nodes:
         if transport:
             transport.close()
 
-    def exchange(self, frame: bytes) -> Frame:
-        """Sends a request once. After a `NodeError`, the next request goes to the next host."""
+    def exchange(self, frame: bytes, skips_check: bool = False) -> Frame:
+        """Sends a request once. After a `NodeError`, the next request goes to the next host.
+
+        `skips_check` saves the system call that detects a closed socket before the request is sent.
+        """
         # The transport is put back only after a whole response, so no interruption can leave one for a later request.
         transport, self._transport = self._transport, None
         is_new = False
         try:
             try:
-                if transport is None or not transport.is_reusable():
+                if transport is None or not ((skips_check and transport.is_upgraded) or transport.is_reusable()):
                     if transport:
                         transport.close()
                     transport, is_new = self._connect(), True

@@ -34,8 +34,11 @@ class Statement:
         """Whether the statement can commit an open transaction."""
         self.writes = bool(_WRITING_WORD.search(sql)) if keyword == "WITH" else keyword not in _NOT_WRITES
         """Whether the statement is expected to change the database. If another one does, the node asks for a key."""
-        self.parameters: tuple[str | None, ...] | None = None if keyword else ()
-        """The name of each parameter, with its prefix, or None for `?`. Unknown until a node has been asked."""
+        self.parameters: tuple[str | None, ...] | None = () if self.is_empty or self.is_rollback else None
+        """The name of each parameter, with its prefix, or None for `?`. Unknown until a node has been asked.
+
+        A lost transaction blocks that request, so a rollback must not need it.
+        """
 
     @property
     def may_have_returning(self) -> bool:

@@ -206,6 +206,38 @@ def test_timeout_limits_the_wait_for_the_write_lock(
     assert db.execute("SELECT n FROM t").fetchall() == [(1,), (3,)]
 
 
+def test_timeout_limits_a_write_that_a_follower_forwards(cluster: Cluster) -> None:
+    database = cluster.create_database()
+    cluster.command("configuration", "set", "write-lock=1m", "--database", database, "-c", cluster.hosts[0])
+    leader = cluster.find_leader(database)
+    follower = next(host for host in cluster.hosts if host != leader)
+
+    with (
+        closing(graft.connect(cluster.url(database), timeout=HANG_LIMIT)) as holder,
+        closing(graft.connect(f"graft://{follower}/{database}", timeout=0, isolation_level=None)) as other,
+    ):
+        other.execute("CREATE TABLE t(n)")
+        holder.execute("INSERT INTO t VALUES (1)")
+        with pytest.raises(sqlite3.OperationalError, match="database is locked"):
+            other.execute("INSERT INTO t VALUES (2)")
+        holder.commit()
+        other.execute("INSERT INTO t VALUES (3)")
+
+        assert holder.execute("SELECT n FROM t").fetchall() == [(1,), (3,)]
+    cluster.drop_database(database)
+
+
+def test_a_rollback_with_an_empty_dict_ends_a_lost_transaction(db: graft.Connection) -> None:
+    db.execute("INSERT INTO t(n) VALUES (1)")
+    vars(db)["_executor"]._client._nodes.disconnect()
+    with pytest.raises(graft.TransactionLostError):
+        db.execute("INSERT INTO t(n) VALUES (2)")
+
+    db.execute("ROLLBACK", {})
+
+    assert db.execute("SELECT n FROM t").fetchall() == []
+
+
 def test_autocommit_false_keeps_a_transaction_open_and_true_opens_none(db: graft.Connection) -> None:
     db.autocommit = False
     db.execute("CREATE TABLE undone(a)")

@@ -64,6 +64,8 @@ SCRIPTS = {
     "parameters": [
         "c.execute('SELECT :a, @b, $c, :a', {'a': 1, 'b': 2, 'c': 3, 'unused': object()})",
         "c.execute('SELECT ?3, ?, ?1', [1, 2, 3, 4])",
+        "c.execute('SELECT :a, ?1, ?3, ?02, ?2', {'a': 1, '1': 0, '02': 2, '2': 0, '3': 3})",
+        "c.execute('SELECT ?', {'1': 1})",
         "c.execute('SELECT :é', {'é': 1})",
         """c.execute('SELECT \\'?:a\\', 1 AS "?", 2 AS [:b], 3 AS `@c`, 4 AS a$b /* ? */, ? -- ?', [5])""",
         "c.execute('SELECT ?, ?', [1])",

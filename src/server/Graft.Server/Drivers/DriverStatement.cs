@@ -90,6 +90,11 @@ internal sealed class DriverStatement
         }
 
         var names = new SqlValue[_scan.ParameterCount];
+        for (int at = 0; at < names.Length; at++)
+        {
+            names[at] = _scan.FindNumbered(at + 1) is { } numbered ? SqlValue.FromText(numbered) : default;
+        }
+
         foreach ((string name, int number) in _scan.Names)
         {
             names[number - 1] = SqlValue.FromText(name);

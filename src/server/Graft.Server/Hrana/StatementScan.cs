@@ -15,6 +15,7 @@ internal sealed class StatementScan
     private const int NumberMax = 32766;
 
     private readonly Dictionary<string, int> _names = new(StringComparer.Ordinal);
+    private Dictionary<int, string>? _numbered;
 
     private StatementScan(StatementInfo info) => Info = info;
 
@@ -29,6 +30,9 @@ internal sealed class StatementScan
 
     /// <summary>Maps parameter names, including their prefix character, to parameter numbers.</summary>
     internal IReadOnlyDictionary<string, int> Names => _names;
+
+    /// <summary>Returns the first spelling of a numbered parameter, such as <c>?1</c>, or null.</summary>
+    internal string? FindNumbered(int number) => _numbered?.GetValueOrDefault(number);
 
     /// <summary>Scans a SQL text, stopping at the end of its second statement.</summary>
     internal static StatementScan Of(ReadOnlySpan<byte> sql)
@@ -73,6 +77,10 @@ internal sealed class StatementScan
                     ? explicitNumber
                 : 0;
             ParameterCount = Math.Max(ParameterCount, number);
+            if (!digits.IsEmpty)
+            {
+                (_numbered ??= []).TryAdd(number, Encoding.UTF8.GetString(parameter));
+            }
         }
         else if (_names.TryAdd(Encoding.UTF8.GetString(parameter), ParameterCount + 1))
         {

@@ -35,6 +35,8 @@ internal sealed class DriverSettings(ISqlDatabase database, GraftGroup group)
             ? Request.QueryTimeout
             : SqlQuery.TimeCeiling;
 
+    private TimeSpan WriteLockTimeout => Request.LockTimeout > LockTimeoutMin ? Request.LockTimeout : LockTimeoutMin;
+
     /// <summary>Releases the memory of the request, and of a transaction that has ended.</summary>
     internal void EndRequest()
     {
@@ -53,10 +55,24 @@ internal sealed class DriverSettings(ISqlDatabase database, GraftGroup group)
     }
 
     /// <summary>Runs a write outside a transaction.</summary>
-    internal ValueTask<SqlWritten> WriteAsync(SqlRequest request, CancellationToken cancellation) =>
-        Request.LockTimeout > TimeSpan.Zero && database.Machine?.Transactions.WriteLock?.Status.Holder is not null
-            ? WriteBehindLockAsync(request, cancellation)
-            : database.ExecuteNumberedAsync(request, Key.NextWrite, cancellation);
+    internal ValueTask<SqlWritten> WriteAsync(SqlRequest request, CancellationToken cancellation)
+    {
+        if (Request.LockTimeout > TimeSpan.Zero && database.Machine?.Transactions is { WriteLock: { } writeLock } owner)
+        {
+            if (writeLock.Status.Holder is not null)
+            {
+                return WriteBehindLockAsync(request, cancellation);
+            }
+
+            // An idle holder loses the lock at the limit, so a longer timeout isn't worth a round trip for each write.
+            if (!writeLock.IsLeader && owner.LockLimit?.Invoke() is { } limit && Request.LockTimeout < limit)
+            {
+                return WriteFromFollowerAsync(request, writeLock, owner.NewId(), limit, cancellation);
+            }
+        }
+
+        return database.ExecuteNumberedAsync(request, Key.NextWrite, cancellation);
+    }
 
     /// <summary>Begins a transaction, which commits with the key of this request or of a later one.</summary>
     /// <exception cref="UnknownOutcomeException">Another copy of the request has already committed.</exception>
@@ -93,10 +109,50 @@ internal sealed class DriverSettings(ISqlDatabase database, GraftGroup group)
         }
     }
 
+    private static RequestRefusedException CreateLockTimeoutError() =>
+        new(
+            StatusCodes.Status503ServiceUnavailable,
+            "database is locked: timed out waiting for a transaction that holds the write lock; retry the write"
+        )
+        {
+            Code = LockTimedOut,
+        };
+
+    // A forwarded write that times out has an unknown outcome, so wait for the lock before the write is sent.
+    private async ValueTask<SqlWritten> WriteFromFollowerAsync(
+        SqlRequest request,
+        IWriteLock writeLock,
+        ulong token,
+        TimeSpan limit,
+        CancellationToken cancellation
+    )
+    {
+        LockRequest granted = await writeLock.AcquireAsync(
+            token,
+            limit,
+            static () => TimeSpan.Zero,
+            isServed: false,
+            writeLock.Now + WriteLockTimeout,
+            cancellation
+        ) ?? throw CreateLockTimeoutError();
+        ValueTask<SqlWritten> written;
+        try
+        {
+            written = database.ExecuteNumberedAsync(request, Key.NextWrite, cancellation);
+        }
+        finally
+        {
+            // The write waits for this release. Starting it first usually keeps it ahead of the next holder.
+            writeLock.Release(granted);
+        }
+
+        return await written;
+    }
+
     // The leader rejects a write whose deadline passes in its queue. A write that has started continues.
     private async ValueTask<SqlWritten> WriteBehindLockAsync(SqlRequest request, CancellationToken cancellation)
     {
-        TimeSpan timeout = Request.LockTimeout > LockTimeoutMin ? Request.LockTimeout : LockTimeoutMin;
+        TimeSpan timeout = WriteLockTimeout;
         WriteOptions number = default;
         try
         {
@@ -108,13 +164,7 @@ internal sealed class DriverSettings(ISqlDatabase database, GraftGroup group)
         }
         catch (RejectedException rejected) when (rejected.Reason == RejectReason.TimedOut)
         {
-            throw new RequestRefusedException(
-                StatusCodes.Status503ServiceUnavailable,
-                "database is locked: timed out waiting for a transaction that holds the write lock; retry the write"
-            )
-            {
-                Code = LockTimedOut,
-            };
+            throw CreateLockTimeoutError();
         }
         catch (UnknownOutcomeException unknown) when (!unknown.IsAnswerLost && !unknown.IsForgotten)
         {
