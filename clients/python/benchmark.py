@@ -133,7 +133,8 @@ def median(samples: list[Sample]) -> Sample:
 def import_driver(folder: str) -> ModuleType:
     """Imports another build's package under a name of its own."""
     spec = importlib.util.spec_from_file_location("graft_baseline", Path(folder, "__init__.py"))
-    assert spec and spec.loader
+    assert spec
+    assert spec.loader
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
