@@ -199,6 +199,12 @@ internal sealed class GroupReads
                 throw _inbox.WhyClosed is { } reason ? new ReadFailedException(RejectReason.Stopping, reason) : failure;
             }
 
+            // The stop may have aborted the statement, whose result is then an error that no client would retry.
+            if (use != QueryUse.InTransaction && _inbox.WhyClosed is { } stopReason)
+            {
+                throw new ReadFailedException(RejectReason.Stopping, stopReason);
+            }
+
             _meters.EndCall(begunAt, fresh.Level, failure: null);
             return new QueryResult(context.Applied, fresh.Level, result);
         }

@@ -1,4 +1,5 @@
 using Graft.Client;
+using Graft.Network;
 using Graft.Sqlite;
 using Graft.Testing;
 using Graft.TestServer;
@@ -68,6 +69,34 @@ public sealed class GivenUpCallTests
         await transaction.RollbackAsync();
 
         await Assert.ThrowsAnyAsync<TransactionRefusedException>(() => running);
+    }
+
+    /// <summary>A node stops its groups before it closes its connections.</summary>
+    [Fact]
+    public async Task A_query_that_a_stopping_node_aborts_fails_with_a_retryable_error()
+    {
+        await using GraftTestServer server = await GraftTestServer.StartAsync(cancellation: Cancellation);
+        await using CallConnection connection = await CallConnection.OpenAsync(
+            new CallConnectionOptions(),
+            new SocketNetwork(),
+            server.Server.Address,
+            SlowClock.WithoutStalls,
+            Cancellation
+        );
+        byte[] query = RemoteAnswer.EncodeRead(
+            new SqlQuery([new SqlStatement(Endless)]) { TimeMax = TimeSpan.FromMinutes(5) }
+        );
+        Task<RejectReason?> running = TenantServer.CallAsync(
+            connection,
+            CallMethod.Sql,
+            GraftNode.DefaultGroup,
+            new ReadCall(ReadConsistency.Local, query).Encode()
+        );
+        await Poll.UntilAsync(() => server.Server.Database.Machine.Activity.List(includesSql: false).Length > 0);
+
+        await server.Server.Node.Runtime.StopGroupsAsync();
+
+        Assert.Equal(RejectReason.Stopping, await running);
     }
 
     private static GraftClient Connect(GraftTestServer server) =>
