@@ -198,7 +198,7 @@ internal sealed class NodeChannel : IAsyncDisposable
                 _nodes.Network,
                 Address,
                 _time,
-                CancellationToken.None
+                _nodes.Closed
             );
             NodeId? expected;
             lock (_gate)

@@ -19,6 +19,9 @@ internal sealed class Nodes : IAsyncDisposable
     private readonly SortedDictionary<NodeId, NodeChannel> _nodes = [];
     private readonly List<NodeChannel> _seeds = [];
     private readonly List<Task> _closing = [];
+#pragma warning disable CA2213 // The source has no timer, and its token is still read after disposal.
+    private readonly CancellationTokenSource _closed = new();
+#pragma warning restore CA2213
     private ClusterId _cluster;
 #pragma warning disable CA2213 // Aliases of the channels above, and disposed with them.
     private NodeChannel? _leader;
@@ -43,6 +46,9 @@ internal sealed class Nodes : IAsyncDisposable
     internal INetwork Network { get; }
 
     internal GroupBinding Group { get; }
+
+    /// <summary>Canceled when the channels are disposed, which ends their connection attempts.</summary>
+    internal CancellationToken Closed => _closed.Token;
 
     /// <summary>Whether a node has reported the group's members.</summary>
     internal bool HasLearned { get; private set; }
@@ -409,6 +415,7 @@ internal sealed class Nodes : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        CancelConnecting();
         NodeChannel[] lines;
         Task[] closing;
         lock (_gate)
@@ -427,6 +434,9 @@ internal sealed class Nodes : IAsyncDisposable
             await task;
         }
     }
+
+    // Cancels synchronously, because the thread pool may be unavailable to a blocking caller or a simulation.
+    private void CancelConnecting() => _closed.Cancel();
 
     private static string? FindRefusal(NodeChannel[] lines, RefusalCode code) =>
         lines.Select(static line => line.Refusal).FirstOrDefault(refusal => refusal?.Code == code)?.Message;

@@ -61,6 +61,25 @@ public sealed class LeaderPreferenceTests
         });
 
     [Fact]
+    public void A_leader_that_the_client_cannot_reach_does_not_delay_disposal() =>
+        MemoryCluster.Play(async world =>
+        {
+            GraftClient client = await StartAsync(world);
+            world.Network.Cut("client", "a");
+            for (int i = 0; i < 10; i++)
+            {
+                await FindServerAsync(client, ReadConsistency.Linearizable);
+            }
+
+            await world.World.DelayAsync(Pause);
+            TimeSpan began = world.World.Time.Elapsed;
+
+            await client.DisposeAsync();
+
+            Assert.InRange(world.World.Time.Elapsed - began, TimeSpan.Zero, Pause);
+        });
+
+    [Fact]
     public void A_client_moves_to_the_leader_once_it_is_reachable() =>
         MemoryCluster.Play(async world =>
         {
