@@ -313,7 +313,7 @@ internal sealed partial class DatabaseGuard
     }
 
     // SQLite writes a frame's header first, but from 3.55 on usually its page (walWriteOneFrame in wal.c). Meanwhile
-    // the other part can be an earlier transaction's, so only the checksum shows which write completes a commit.
+    // the other part can be an earlier transaction's, so the checksum must show which write completes a commit.
     private bool TryHandleFrameWrite(in HeldCall call, uint frame, int start)
     {
         bool isHeader = start < FrameHeader.Size;
@@ -334,7 +334,10 @@ internal sealed partial class DatabaseGuard
             return true;
         }
 
-        if (header.Page != 0 && header.Commit != 0 && !(isHeader && _ledger.AddsChecksum(frame, header)))
+        // The checksum is weak, and can also match the earlier page below a header that is written first.
+        _lastPage = isWholePage ? frame : _lastPage;
+        bool mayComplete = !isHeader || (frame == _lastPage && !_ledger.AddsChecksum(frame, header));
+        if (header.Page != 0 && header.Commit != 0 && mayComplete)
         {
             if (!isWholePage)
             {
@@ -348,14 +351,12 @@ internal sealed partial class DatabaseGuard
             }
 
             // A checksum of 0 is supplied later, but after a rollback to a savepoint, older releases may never do so.
+            // The next commit's checksum then continues a value that only the writer knows.
+            bool followsHeader = isWholePage && _lastHeader == (call.Process, frame);
             bool isComplete =
-                header.Checksum == 0
-                    ? isWholePage && _lastHeader == (call.Process, frame)
-                    : _wal.HasValidChecksum(frame, _frame)
-                        && (
-                            start + call.Length == _frame.Length
-                            || _files.Length(FileRole.Wal) >= _wal.OffsetOf(frame + 1)
-                        );
+                header.Checksum != 0 && _wal.HasValidChecksum(frame, _frame)
+                    ? start + call.Length == _frame.Length || _files.Length(FileRole.Wal) >= _wal.OffsetOf(frame + 1)
+                    : followsHeader && (header.Checksum == 0 || FollowsMissingChecksum(frame));
             if (isComplete)
             {
                 return TryHandleCommitFrame(call, frame, header);
@@ -370,6 +371,9 @@ internal sealed partial class DatabaseGuard
         _calls.Continue(call);
         return true;
     }
+
+    private bool FollowsMissingChecksum(uint frame) =>
+        frame > 1 && _wal.ReadHeader(frame - 1) is { Commit: not 0, Checksum: 0 };
 
     private void RefuseWalWrite(in HeldCall call) =>
         _reports.Refuse(call, "write something other than a single header or page to the WAL of");
@@ -603,6 +607,7 @@ internal sealed partial class DatabaseGuard
     {
         _ledger.OnWalReset();
         _tracker.AcceptWal();
+        _lastPage = 0;
         _wal.ForgetIndex();
         _checkpointer.Forget();
         Set(Conditions.Suspect, Has(Conditions.Suspect | Conditions.AuditAtReset));

@@ -37,7 +37,10 @@ internal sealed partial class DatabaseGuard
 
     // A WAL frame as it will be after the current write, or after the held one.
     private byte[] _frame = [];
+
+    // The frames whose header and whose page the application wrote last.
     private (int Thread, uint Frame) _lastHeader;
+    private uint _lastPage;
     private uint _audited;
     private uint _backfilledAtAudit;
     private long _copyAt;

@@ -74,6 +74,42 @@ public sealed class JournalModeTests : IDisposable
             """
         );
 
+    // Flipping the top bits of two words that are 12 bytes apart doesn't change a WAL checksum.
+    [Fact]
+    public void A_page_with_the_same_checksum_as_the_earlier_page_in_its_frame_is_replicated()
+    {
+        const string Before = "01010101010101010101010101010101";
+        const string After = "01010181010101010101010101010181";
+        using NodeDouble node = StartShell(
+            "pragma journal_mode=wal; create table t as select zeroblob(16) a; pragma wal_checkpoint(restart); "
+                + $"update t set a = x'{Before}'; pragma wal_checkpoint(restart); update t set a = x'{After}'"
+        );
+
+        Assert.Equal($"[('{After}',)]", _folder.QueryCopy("select hex(a) from t"));
+        Finish(node);
+    }
+
+    // In older releases of SQLite, this rollback leaves the transaction's frames without checksums.
+    [Fact]
+    public void The_commit_after_a_rollback_of_rewritten_frames_succeeds_only_if_the_node_accepts_it()
+    {
+        using NodeDouble node = StartShell(
+            "pragma journal_mode=wal; pragma cache_size=5; create table t as select 10 a; "
+                + "begin; update t set a = 11; savepoint s; create table large(a); "
+                + "with n(i) as (select 1 union all select i + 1 from n where i < 99) "
+                + "insert into large select randomblob(3000) from n; "
+                + "update large set a = randomblob(3000) where rowid > 50; rollback to s; commit"
+        );
+
+        node.IsRefusing = true;
+        Assert.Equal("disk I/O error", node.Ask("update t set a = 12"));
+        node.IsRefusing = false;
+        Assert.Equal("[]", node.Ask("update t set a = a + 2"));
+
+        Assert.Equal("[(13,)]", _folder.QueryCopy("select a from t"));
+        Finish(node);
+    }
+
     [Theory]
     [InlineData("pragma journal_mode=delete")]
     [InlineData(Exclusive + "pragma journal_mode=truncate")]
