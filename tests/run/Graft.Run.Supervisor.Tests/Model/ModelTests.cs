@@ -36,13 +36,19 @@ public sealed class ModelTests
         Assert.Equal(hasOutsiders, foreign > 0);
     }
 
-    [Theory]
-    [InlineData(1891)]
-    [InlineData(7969)]
-    [InlineData(9312)]
-    [InlineData(16706)]
-    public void A_file_that_is_copied_over_during_a_checkpoint_never_reaches_the_replicas(int seed) =>
-        Assert.Null(Record.Exception(() => Run(new ModelWorld(seed, 512, hasOutsiders: true, history: null))));
+    [Fact]
+    public void A_file_that_is_copied_over_during_a_checkpoint_never_reaches_the_replicas()
+    {
+        int foreign = 0;
+        Assert.All(Enumerable.Range(1, Seeds), seed =>
+        {
+            var world = new ModelWorld(seed, 512, hasOutsiders: false, history: null, copiesInCheckpoint: true);
+            Run(world);
+            foreign += world.IsOver ? 1 : 0;
+        });
+
+        Assert.True(foreign > 0, "No file was copied over.");
+    }
 
     [Fact]
     public void A_commit_whose_header_has_no_checksum_is_told_from_another_of_the_same_length()

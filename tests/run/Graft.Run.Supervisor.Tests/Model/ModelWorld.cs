@@ -17,7 +17,15 @@ internal sealed class ModelWorld : INodeLink
     /// <param name="hasOutsiders">Whether processes outside the run use the database.</param>
     /// <param name="history">Receives the event trace, or null.</param>
     /// <param name="hasFullDisk">Whether the guard's writes to the WAL sometimes fail.</param>
-    internal ModelWorld(int seed, int pageSize, bool hasOutsiders, List<string>? history, bool hasFullDisk = false)
+    /// <param name="copiesInCheckpoint">Whether another file is copied over the database during a checkpoint.</param>
+    internal ModelWorld(
+        int seed,
+        int pageSize,
+        bool hasOutsiders,
+        List<string>? history,
+        bool hasFullDisk = false,
+        bool copiesInCheckpoint = false
+    )
     {
         _history = history;
         _machine = new ModelMachine(new Random(seed), [], this)
@@ -25,6 +33,7 @@ internal sealed class ModelWorld : INodeLink
             PageSize = pageSize,
             MayChangePageSize = pageSize == 512,
             HasOutsiders = hasOutsiders,
+            CopiesInCheckpoint = copiesInCheckpoint,
             History = history,
             Confirmed = Confirm,
             DiskFull = hasFullDisk ? CheckReverted : null,

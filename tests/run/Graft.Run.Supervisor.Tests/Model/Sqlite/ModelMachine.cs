@@ -49,6 +49,9 @@ internal sealed class ModelMachine : IHeldCalls
     /// <summary>Whether an outside process has done so, after which the guard may end the run.</summary>
     internal bool WasDisturbed { get; private set; }
 
+    /// <summary>Whether another file is copied over the database once, after a checkpoint's last write.</summary>
+    internal bool CopiesInCheckpoint { get; init; }
+
     /// <summary>Called with the database when SQLite reports a commit to the application.</summary>
     internal Action<byte[]>? Confirmed { get; init; }
 
@@ -101,6 +104,17 @@ internal sealed class ModelMachine : IHeldCalls
     {
         History?.Add($"call {call.Id}: {call.Process} {call.Operation} {call.Role} {call.Offset} {call.Length}");
         Guard.Handle(call);
+        if (
+            CopiesInCheckpoint
+            && !WasDisturbed
+            && call is { Role: FileRole.Main, Operation: FileOperation.Truncate }
+            && Files.FindLock(SqliteLock.Checkpoint) == LockKind.Write
+        )
+        {
+            // The audit then begins before the index shows the checkpoint's progress.
+            CopyOver();
+            Poll(10);
+        }
     }
 
     /// <summary>Records the result of a transaction that may commit.</summary>
