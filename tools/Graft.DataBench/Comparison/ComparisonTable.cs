@@ -52,8 +52,7 @@ internal sealed class ComparisonTable(string? baselineName)
         rounds.Sum(static each => each.Retries).ToString("N0", CultureInfo.InvariantCulture);
 
     private static double MicrosecondsOf(List<Measurement> rounds) =>
-        rounds.Sum(static each => each.ProcessorTime.TotalMicroseconds)
-        / rounds.Sum(static each => each.Operations);
+        rounds.Sum(static each => each.ProcessorTime.TotalMicroseconds) / rounds.Sum(static each => each.Operations);
 
     private static string FormatRatio(double ratio) =>
         ratio.ToString(ratio < 0.1 ? "0.000 ×" : "0.00 ×", CultureInfo.InvariantCulture);

@@ -37,29 +37,12 @@ internal sealed class FrameWriter(Stream stream, HranaResources resources, strin
         SendAsync(new ResponseFrame(ResponseKind.Rows) { Rows = rows }, cancellationToken);
 
     /// <summary>Sends a frame. No keep-alive frame follows the last one of a response.</summary>
-    internal async ValueTask SendAsync(ResponseFrame frame, CancellationToken cancellationToken)
+    internal ValueTask SendAsync(ResponseFrame frame, CancellationToken cancellationToken)
     {
         byte[] start = frame.Encode(out ReadOnlyMemory<byte> rest);
-        await _writing.WaitAsync(cancellationToken);
-        try
-        {
-            if (frame.Kind != ResponseKind.Rows)
-            {
-                _isRunning = false;
-                OnLastFrame?.Invoke(start.Length + rest.Length);
-            }
-
-            await (
-                start.Length + rest.Length <= ResponseSizes.MaxUnreservedSendBytes && rest.IsEmpty
-                    ? stream.WriteAsync(start, cancellationToken)
-                    : SendLargeAsync(start, rest, cancellationToken)
-            );
-            _writes++;
-        }
-        finally
-        {
-            _writing.Release();
-        }
+        return (long)start.Length + rest.Length <= ResponseSizes.MaxUnreservedSendBytes
+            ? WriteAsync(frame.Kind, start, rest, cancellationToken)
+            : SendLargeAsync(frame.Kind, start, rest, cancellationToken);
     }
 
     /// <summary>Sends a keep-alive frame, unless the response has ended or another frame is being sent.</summary>
@@ -79,17 +62,47 @@ internal sealed class FrameWriter(Stream stream, HranaResources resources, strin
         _writing.Release();
     }
 
-    private ValueTask SendLargeAsync(byte[] start, ReadOnlyMemory<byte> rest, CancellationToken cancellationToken)
-    {
-        return resources.SendAsync((long)start.Length + rest.Length, share, WriteAsync, cancellationToken);
+    // The stream stays free during the wait for memory, or the driver would get no keep-alive frames and fail over.
+    private ValueTask SendLargeAsync(
+        ResponseKind kind,
+        byte[] start,
+        ReadOnlyMemory<byte> rest,
+        CancellationToken cancellationToken
+    ) =>
+        resources.SendAsync(
+            (long)start.Length + rest.Length,
+            share,
+            () => WriteAsync(kind, start, rest, cancellationToken),
+            cancellationToken
+        );
 
-        async ValueTask WriteAsync()
+    private async ValueTask WriteAsync(
+        ResponseKind kind,
+        byte[] start,
+        ReadOnlyMemory<byte> rest,
+        CancellationToken cancellationToken
+    )
+    {
+        await _writing.WaitAsync(cancellationToken);
+        try
         {
+            if (kind != ResponseKind.Rows)
+            {
+                _isRunning = false;
+                OnLastFrame?.Invoke(start.Length + rest.Length);
+            }
+
             await stream.WriteAsync(start, cancellationToken);
             for (int at = 0; at < rest.Length; at += WriteBytesMax, _writes++)
             {
                 await stream.WriteAsync(rest.Slice(at, Math.Min(WriteBytesMax, rest.Length - at)), cancellationToken);
             }
+
+            _writes++;
+        }
+        finally
+        {
+            _writing.Release();
         }
     }
 
