@@ -59,7 +59,7 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
     /// All of the command's parameters. Only those that the statement references are used.
     /// </param>
     /// <exception cref="InvalidOperationException">A parameter is missing or ambiguous.</exception>
-    private static IReadOnlyList<SqlParameter> Bind(StatementText text, ParameterNames parameters)
+    private static List<SqlParameter> Bind(StatementText text, ParameterNames parameters)
     {
         if (text.Parameters.Count == 0)
         {

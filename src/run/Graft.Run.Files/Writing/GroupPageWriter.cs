@@ -17,7 +17,7 @@ internal sealed class GroupPageWriter(GraftGroup group) : IPageWriter
 
     public ValueTask<WriteResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellation) =>
         SynchronizationContext.Current is ISubmittingThread thread && command.Length <= InlineBytesMax
-            ? Submit(thread, command, cancellation)
+            ? SubmitAsync(thread, command, cancellation)
             : group.WriteAsLeaderAsync(command, CommitTimeout, cancellation);
 
     public (Task<WriteResult> First, Task<WriteResult> Second) WritePair(
@@ -68,9 +68,9 @@ internal sealed class GroupPageWriter(GraftGroup group) : IPageWriter
         return null;
     }
 
-    private ValueTask<WriteResult> Submit(
+    private ValueTask<WriteResult> SubmitAsync(
         ISubmittingThread thread,
         ReadOnlyMemory<byte> command,
         CancellationToken cancellation
-    ) => thread.Submit(() => group.WriteAsLeaderAsync(command, CommitTimeout, cancellation));
+    ) => thread.SubmitAsync(() => group.WriteAsLeaderAsync(command, CommitTimeout, cancellation));
 }

@@ -6,5 +6,5 @@ namespace Graft.Run.Files;
 internal interface ISubmittingThread
 {
     /// <summary>Starts a write, and does the work that it triggers before returning.</summary>
-    ValueTask<WriteResult> Submit(Func<ValueTask<WriteResult>> write);
+    ValueTask<WriteResult> SubmitAsync(Func<ValueTask<WriteResult>> write);
 }

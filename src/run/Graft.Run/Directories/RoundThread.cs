@@ -41,7 +41,7 @@ internal sealed class RoundThread : SynchronizationContext, ISubmittingThread
         base.Post(d, state);
     }
 
-    public ValueTask<WriteResult> Submit(Func<ValueTask<WriteResult>> write)
+    public ValueTask<WriteResult> SubmitAsync(Func<ValueTask<WriteResult>> write)
     {
         // As for a commit, one thread runs the group's turn and writes the local log. That work belongs to no round.
         SetSynchronizationContext(null);

@@ -13,7 +13,9 @@ internal sealed class DriverConnection : IAsyncDisposable
     private readonly CancellationTokenSource _aborted = new();
 #pragma warning restore CA2213
     private readonly DriverSettings _settings;
+#pragma warning disable CA2213 // Holds only a transaction and a memory lease, which DisposeAsync releases.
     private readonly LibsqlConnection _sql;
+#pragma warning restore CA2213
 
     // The state that the driver has.
     private DriverState _known = DriverState.Initial;

@@ -18,7 +18,9 @@ internal sealed class JsonDriverRequest : IDriverOutput, IDisposable
 
     // The chunks of the current statement's rows, unless a cursor sends them as they arrive.
     private readonly List<SqlRows> _chunks = [];
+#pragma warning disable CA2213 // The caller owns the connection.
     private DriverConnection _connection = null!;
+#pragma warning restore CA2213
     private (int Index, bool WantsRows, bool HasBegun)? _step;
     private long _heldBytes;
     private long _sentBytes;
