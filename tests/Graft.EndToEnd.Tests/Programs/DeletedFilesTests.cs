@@ -150,7 +150,7 @@ public sealed class DeletedFilesTests : IAsyncDisposable
         });
 
     // Repeats a command until it succeeds.
-    private Task RunAsync(params string[] typed) =>
+    private Task<GraftCommand> RunAsync(params string[] typed) =>
         Poll.UntilAsync(
             () => GraftCommand.RunAsync("", [.. typed, "-c", string.Join(',', _nodes)], _directory.Bound),
             static ended => ended.Code == 0

@@ -129,7 +129,9 @@ internal sealed class SimulatedDriver(DiskCluster cluster, Func<DiskNode, Driver
                 ResponseFrame last = await DriverHandler.HandleAsync(connection, RequestFrame.Decode(frame), this);
                 response = ResponseFrame.Decode((byte[])[.. last.Encode(out ReadOnlyMemory<byte> rest), .. rest.Span]);
             }
+#pragma warning disable CA1031 // Like a real socket, this one ignores every failure after it was closed.
             catch (Exception) when (connection.Aborted.IsCancellationRequested)
+#pragma warning restore CA1031
             {
                 // The socket was closed.
             }

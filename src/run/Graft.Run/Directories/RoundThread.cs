@@ -38,7 +38,9 @@ internal sealed class RoundThread : SynchronizationContext, ISubmittingThread
         }
 
         // A batch can still be in flight after the loop was canceled.
+#pragma warning disable VSTHRD001 // The base class posts to the thread pool.
         base.Post(d, state);
+#pragma warning restore VSTHRD001
     }
 
     public ValueTask<WriteResult> SubmitAsync(Func<ValueTask<WriteResult>> write)
@@ -50,7 +52,9 @@ internal sealed class RoundThread : SynchronizationContext, ISubmittingThread
             using (InlineWork.ServeEvent())
             using (InlineWork.GatherInEvent())
             {
+#pragma warning disable MA0100 // The scopes belong to this thread, and must end before the write does.
                 return write();
+#pragma warning restore MA0100
             }
         }
         finally
