@@ -139,7 +139,7 @@ public sealed class DeletedFilesTests : IAsyncDisposable
         }
     }
 
-    private Task UntilRedundantAsync() => RunAsync("status", "--check");
+    private Task<GraftCommand> UntilRedundantAsync() => RunAsync("status", "--check");
 
     private Task MoveApplicationAsync(int at) =>
         Poll.UntilAsync(async () =>

@@ -14,7 +14,9 @@ public sealed class DriverProtocolTests(SecuredServer cluster) : IClassFixture<S
 
     private readonly List<FrameClient> _clients = [];
     private (string, string) _login;
+#pragma warning disable CA2213 // It is among the clients above.
     private FrameClient _other = null!;
+#pragma warning restore CA2213
 
     public static TheoryData<bool> Transports => [true, false];
 

@@ -10,7 +10,9 @@ namespace Graft.Server.Tests;
 internal sealed class FrameClient(SqliteServer server, bool isSocket, params (string, string)[] headers) : IDisposable
 {
     private readonly HttpClient _http = new() { Timeout = Timeout.InfiniteTimeSpan };
+#pragma warning disable CA2213 // The test's fixture owns the server.
     private SqliteServer _server = server;
+#pragma warning restore CA2213
     private Stream? _socket;
     private ReadOnlyMemory<byte> _state;
     private ulong _number;

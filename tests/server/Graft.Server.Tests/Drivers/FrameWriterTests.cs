@@ -32,7 +32,7 @@ public sealed class FrameWriterTests
         Assert.Equal(ResponseKind.KeepAlive, ResponseFrame.Decode(meanwhile).Kind);
         Assert.Equal(
             large.Failure!.Message,
-            ResponseFrame.Decode(stream.ToArray()[meanwhile.Length..]).Failure!.Message
+            ResponseFrame.Decode(stream.ToArray().AsMemory(meanwhile.Length)).Failure!.Message
         );
     }
 }
