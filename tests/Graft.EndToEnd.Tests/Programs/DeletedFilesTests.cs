@@ -117,10 +117,10 @@ public sealed class DeletedFilesTests : IAsyncDisposable
         _machines[at]!.Start();
     }
 
-    private Task StartClusterAsync(string program)
+    private async Task StartClusterAsync(string program)
     {
         Array.ForEach([0, 1, 2], at => Start(at, program));
-        return UntilRedundantAsync();
+        await UntilRedundantAsync();
     }
 
     private async Task RestartAsync(int at)
