@@ -56,6 +56,7 @@ public sealed class BackupPermissionTests(TenantServer server) : IClassFixture<T
             permitted.Except(
                 [
                     "Read",
+                    "Sql",
                     "Describe",
                     "Ready",
                     "ListMembers",
