@@ -42,8 +42,8 @@ internal static class RestoreVerb
                 "is not atomic, so repeat the restore if it is interrupted.",
                 "For details, run graft help run-backups.",
                 "--deleted restores the newest deleted version of each path that is free, whoever",
-                "deleted it, and replaces nothing. With --to, it copies the deleted files to a new",
-                "directory, and the application keeps running. See graft help run-files.",
+                "deleted it, and replaces nothing. With --to, it copies the deleted files to a",
+                "new directory, and the application keeps running. See graft help run-files.",
             ],
         };
         var flags = new RestoreFlags();
