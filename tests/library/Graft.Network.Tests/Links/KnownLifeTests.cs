@@ -76,7 +76,7 @@ public sealed class KnownLifeTests
         });
 
     [Theory]
-    [InlineData(ulong.MaxValue, 1 | 2 | 4 | 32 | 64 | 128 | 256)]
+    [InlineData(ulong.MaxValue, 1 | 2 | 4 | 32 | 64 | 128 | 256 | 512)]
     [InlineData(1 | 2 | 4 | 32 | 64 | 128, 1 | 2 | 4 | 32 | 64 | 128)] // release 0.6.0
     public void Only_features_that_both_sides_have_are_used(ulong said, ulong agreed) =>
         TestNetwork.Play(async town =>
