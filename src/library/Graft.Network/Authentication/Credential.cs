@@ -22,9 +22,7 @@ public sealed class Credential
     // A server that requests fewer iterations could obtain a password hash that is easy to crack.
     private const int PasswordIterationsMin = 100_000;
 
-    private readonly Lock _gate = new();
     private readonly string _secret;
-    private (byte[] Salt, int Iterations, LoginKeys Keys)? _known;
 
     private Credential(LoginKind kind, string name, string secret) => (Kind, Name, _secret) = (kind, name, secret);
 
@@ -123,19 +121,9 @@ public sealed class Credential
             );
         }
 
-        lock (_gate)
-        {
-            if (
-                _known is not var (cachedSalt, cachedIterations, keys)
-                || cachedIterations != iterations
-                || !cachedSalt.AsSpan().SequenceEqual(salt)
-            )
-            {
-                keys = LoginKeys.Of(_secret, salt, iterations);
-                _known = (salt, iterations, keys);
-            }
-
-            return keys;
-        }
+        // A token or secret has one iteration, which costs about as much as a cache lookup.
+        return Kind == LoginKind.User
+            ? PasswordKeyCache.OfProcess.KeysFor(_secret, salt, iterations)
+            : LoginKeys.Of(_secret, salt, iterations);
     }
 }
