@@ -327,7 +327,16 @@ internal sealed partial class DatabaseGuard
         }
 
         FrameHeader header = FrameHeader.Read(_frame);
-        _lastHeader = isHeader ? (call.Process, frame) : _lastHeader;
+        if (isHeader)
+        {
+            // A checksum of 0 is supplied later, but after a rollback to a savepoint, older releases may never do so.
+            // The next commit's checksum then continues a value that isn't in the WAL.
+            bool isUnverified =
+                header.Commit != 0
+                && (header.Checksum == 0 || (frame > 1 && _wal.ReadHeader(frame - 1).IsCommitWithoutChecksum));
+            _unverifiedHeader = isUnverified ? (_calls.FindProcess(call), frame) : default;
+        }
+
         if (!isHeader && !isWholePage && !_ledger.MayBePadding(frame, header) && !_ledger.IsRepeated(frame, header))
         {
             RefuseWalWrite(call);
@@ -350,13 +359,14 @@ internal sealed partial class DatabaseGuard
                 return true;
             }
 
-            // A checksum of 0 is supplied later, but after a rollback to a savepoint, older releases may never do so.
-            // The next commit's checksum then continues a value that only the writer knows.
-            bool followsHeader = isWholePage && _lastHeader == (call.Process, frame);
+            // Go can write the header and the page on different threads. Another process's page doesn't belong to the
+            // header: the header's writer has died, and the next one writes its pages first.
             bool isComplete =
                 header.Checksum != 0 && _wal.HasValidChecksum(frame, _frame)
                     ? start + call.Length == _frame.Length || _files.Length(FileRole.Wal) >= _wal.OffsetOf(frame + 1)
-                    : followsHeader && (header.Checksum == 0 || FollowsMissingChecksum(frame));
+                    : isWholePage
+                        && _unverifiedHeader.Frame == frame
+                        && _unverifiedHeader.Process == _calls.FindProcess(call);
             if (isComplete)
             {
                 return TryHandleCommitFrame(call, frame, header);
@@ -371,9 +381,6 @@ internal sealed partial class DatabaseGuard
         _calls.Continue(call);
         return true;
     }
-
-    private bool FollowsMissingChecksum(uint frame) =>
-        frame > 1 && _wal.ReadHeader(frame - 1) is { Commit: not 0, Checksum: 0 };
 
     private void RefuseWalWrite(in HeldCall call) =>
         _reports.Refuse(call, "write something other than a single header or page to the WAL of");
@@ -607,7 +614,7 @@ internal sealed partial class DatabaseGuard
     {
         _ledger.OnWalReset();
         _tracker.AcceptWal();
-        _lastPage = 0;
+        (_unverifiedHeader, _lastPage) = (default, 0);
         _wal.ForgetIndex();
         _checkpointer.Forget();
         Set(Conditions.Suspect, Has(Conditions.Suspect | Conditions.AuditAtReset));

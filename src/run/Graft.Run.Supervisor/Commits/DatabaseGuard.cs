@@ -38,8 +38,10 @@ internal sealed partial class DatabaseGuard
     // A WAL frame as it will be after the current write, or after the held one.
     private byte[] _frame = [];
 
-    // The frames whose header and whose page the application wrote last.
-    private (int Thread, uint Frame) _lastHeader;
+    // The header that the application wrote last, if it is a commit frame's and its checksum may prove nothing.
+    private (int Process, uint Frame) _unverifiedHeader;
+
+    // The frame whose page the application wrote last.
     private uint _lastPage;
     private uint _audited;
     private uint _backfilledAtAudit;

@@ -14,6 +14,8 @@ internal readonly record struct FrameHeader(uint Page, uint Commit, ulong Salt, 
 {
     internal const int Size = 24;
 
+    internal bool IsCommitWithoutChecksum => Commit != 0 && Checksum == 0;
+
     internal static FrameHeader Read(ReadOnlySpan<byte> from) =>
         new(
             BinaryPrimitives.ReadUInt32BigEndian(from),

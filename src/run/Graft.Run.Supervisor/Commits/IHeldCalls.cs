@@ -8,6 +8,9 @@ internal interface IHeldCalls
     /// </summary>
     bool IsHeld(in HeldCall call);
 
+    /// <summary>Returns the process of the calling thread, or 0 if the thread has exited.</summary>
+    int FindProcess(in HeldCall call);
+
     /// <summary>Fills the buffer with the first bytes of a write, from the application's memory.</summary>
     bool TryRead(in HeldCall call, Span<byte> bytes);
 

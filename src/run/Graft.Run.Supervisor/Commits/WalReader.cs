@@ -66,9 +66,22 @@ internal sealed class WalReader(IDatabaseFiles files)
     /// <summary>Returns whether a header and page have the checksum that continues the frames before them.</summary>
     internal bool HasValidChecksum(uint frame, ReadOnlySpan<byte> bytes)
     {
-        ulong checksum = frame > 1 ? ReadHeader(frame - 1).Checksum : ReadHeaderChecksum();
+        ulong checksum = frame > 1 ? ReadFrameChecksum(frame - 1) : ReadHeaderChecksum();
         checksum = WalChecksum.Add(checksum, bytes[..8], _isBigEndian);
         return WalChecksum.Add(checksum, bytes[FrameHeader.Size..], _isBigEndian) == FrameHeader.Read(bytes).Checksum;
+
+        // If a commit has left its checksum zero, the next writer continues from the value in the index.
+        ulong ReadFrameChecksum(uint previous)
+        {
+            FrameHeader header = ReadHeader(previous);
+            return
+                header.IsCommitWithoutChecksum
+                && IsIndexLive
+                && TryReadIndex(out WalState state, out _)
+                && state.Frames == previous
+                ? state.Checksum
+                : header.Checksum;
+        }
 
         // A process outside the run may have reset the WAL since the last load.
         ulong ReadHeaderChecksum()

@@ -26,6 +26,8 @@ internal sealed unsafe class HeldCalls(CallListener listener, ThreadStops stops,
 
     public bool IsHeld(in HeldCall call) => listener.IsHeld(call.Id);
 
+    public int FindProcess(in HeldCall call) => _caller.TryRead(call.Process) ? _caller.Process : 0;
+
     public bool TryRead(in HeldCall call, Span<byte> bytes) =>
         call.Vectors == 0
             ? CallListener.TryReadMemory(call.Process, call.Address, bytes)

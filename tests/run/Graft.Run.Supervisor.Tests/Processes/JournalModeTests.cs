@@ -8,6 +8,24 @@ public sealed class JournalModeTests : IDisposable
 {
     private const string Exclusive = "pragma locking_mode=exclusive;";
 
+    // Go can move a goroutine to another thread between any two calls, and can end the first thread.
+    private const string OnNewThread = "lambda *call: ThreadPoolExecutor().submit(os.pwrite, *call).result()";
+
+    // SQLite 3.55 writes in this order. A header that only adds a checksum has no page, and so can't be postponed.
+    private const string PageFirst = """
+        def page_first(call, applies=bool):
+            headers = []
+            def write(fd, data, at):
+                old = os.pread(fd, 16, at)
+                if len(data) == 24 and applies(data) and old not in (data[:16], data[:8] + bytes(8)):
+                    headers.append((fd, data, at))
+                else:
+                    call(fd, data, at)
+                    if headers: call(*headers.pop())
+                return len(data)
+            return write
+        """;
+
     private readonly ProgramFolder _folder = new() { StartsInWalMode = false };
     private string _shell = ProgramFolder.Shell;
 
@@ -52,9 +70,9 @@ public sealed class JournalModeTests : IDisposable
         AssertFailoverKeepsCommits(mode, "write = seek(os.write)");
     }
 
-    // SQLite 3.55 writes in this order. A header that only adds a checksum has no page, and so can't be postponed.
     [Theory]
     [InlineData("pragma journal_mode=wal", "os.pwrite")]
+    [InlineData("pragma journal_mode=wal", OnNewThread)]
     [InlineData(Exclusive + "pragma journal_mode=wal", "seek(os.write)")]
     public void A_failover_keeps_exactly_the_confirmed_commits_if_pages_precede_frame_headers(
         string mode,
@@ -62,16 +80,7 @@ public sealed class JournalModeTests : IDisposable
     ) =>
         AssertFailoverKeepsCommits(
             $"{mode}; create table reused as select randomblob(90000); pragma wal_checkpoint(restart)",
-            $"""
-            headers, call = [], {call}
-            def write(fd, data, at):
-                old = os.pread(fd, 16, at)
-                if len(data) == 24 and old not in (data[:16], data[:8] + bytes(8)): headers.append((fd, data, at))
-                else:
-                    call(fd, data, at)
-                    if headers: call(*headers.pop())
-                return len(data)
-            """
+            $"{PageFirst}\nwrite = page_first({call})"
         );
 
     // Flipping the top bits of two words that are 12 bytes apart doesn't change a WAL checksum.
@@ -89,17 +98,54 @@ public sealed class JournalModeTests : IDisposable
         Finish(node);
     }
 
-    // In older releases of SQLite, this rollback leaves the transaction's frames without checksums.
+    // The child stands for a writer that died between a commit frame's header, without a checksum, and its page.
     [Fact]
-    public void The_commit_after_a_rollback_of_rewritten_frames_succeeds_only_if_the_node_accepts_it()
+    public void A_page_does_not_complete_the_commit_frame_of_another_process()
     {
+        ReplaceWrites(
+            $"""
+            {PageFirst}
+            def call(fd, data, at):
+                if b"marker" in data and at % len(data):
+                    if os.fork() == 0:
+                        os.pwrite(fd, bytes([0, 0, 0, 1, 0, 0, 0, 2]) + bytes(16), at - 24)
+                        os._exit(0)
+                    os.wait()
+                os.pwrite(fd, data, at)
+            write = page_first(call)
+            """
+        );
+        using NodeDouble node = StartShell("pragma journal_mode=wal; create table t(a)");
+        int commits = node.Commits;
+
+        Assert.Equal("[]", node.Ask("insert into t values('marker')"));
+
+        Assert.Equal(commits + 1, node.Commits);
+        Assert.Equal("[('marker',)]", _folder.QueryCopy("select a from t"));
+        Finish(node);
+    }
+
+    // In older releases of SQLite, this rollback leaves the transaction's frames without checksums. The next commit may
+    // come from a newer release.
+    [Theory]
+    [InlineData("", "write = os.pwrite")]
+    [InlineData("", "write = " + OnNewThread)]
+    [InlineData(Exclusive, "write = " + OnNewThread)]
+    [InlineData("", $"{PageFirst}\nwrite = page_first({OnNewThread}, lambda header: any(header[16:]))")]
+    public void The_commit_after_a_rollback_of_rewritten_frames_succeeds_only_if_the_node_accepts_it(
+        string locking,
+        string definitionOfWrite
+    )
+    {
+        ReplaceWrites(definitionOfWrite);
         using NodeDouble node = StartShell(
-            "pragma journal_mode=wal; pragma cache_size=5; create table t as select 10 a; "
+            $"{locking}pragma journal_mode=wal; pragma cache_size=5; create table t as select 10 a; "
                 + "begin; update t set a = 11; savepoint s; create table large(a); "
                 + "with n(i) as (select 1 union all select i + 1 from n where i < 99) "
                 + "insert into large select randomblob(3000) from n; "
                 + "update large set a = randomblob(3000) where rowid > 50; rollback to s; commit"
         );
+        Assert.Equal("[(11,)]", _folder.QueryCopy("select a from t"));
 
         node.IsRefusing = true;
         Assert.Equal("disk I/O error", node.Ask("update t set a = 12"));
@@ -240,15 +286,7 @@ public sealed class JournalModeTests : IDisposable
     private void AssertFailoverKeepsCommits(string mode, string definitionOfWrite)
     {
         const string Insert = "insert into t values(randomblob(20000))";
-        _shell = $"""
-            {Writers.ReplacePwrite}
-            {definitionOfWrite}
-            replace_pwrite(write)
-            import threading
-            threading.Thread(target=threading.Event().wait, daemon=True).start()
-            {ProgramFolder.Shell}
-            c.close()
-            """;
+        ReplaceWrites(definitionOfWrite);
         using (NodeDouble first = StartShell($"pragma cache_size=1; {mode}; create table t(a); {Insert}"))
         {
             first.IsRefusing = true;
@@ -269,6 +307,18 @@ public sealed class JournalModeTests : IDisposable
         Assert.Equal("[(3, 'ok')]", second.Ask("select count(*), (select * from pragma_integrity_check) from t"));
         Finish(second);
     }
+
+    private void ReplaceWrites(string definitionOfWrite) =>
+        _shell = $"""
+            {Writers.ReplacePwrite}
+            from concurrent.futures import ThreadPoolExecutor
+            {definitionOfWrite}
+            replace_pwrite(write)
+            import threading
+            threading.Thread(target=threading.Event().wait, daemon=True).start()
+            {ProgramFolder.Shell}
+            c.close()
+            """;
 
     private NodeDouble StartShell(string sql, params string[] others)
     {

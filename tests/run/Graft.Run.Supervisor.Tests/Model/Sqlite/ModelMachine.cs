@@ -73,6 +73,8 @@ internal sealed class ModelMachine : IHeldCalls
 
     public bool IsHeld(in HeldCall call) => Files.Find(call) is not null;
 
+    public int FindProcess(in HeldCall call) => IsHeld(call) ? call.Process : 0;
+
     public bool TryRead(in HeldCall call, Span<byte> bytes) =>
         Files.Find(call) is { } process && process.Bytes.AsSpan(0, bytes.Length).TryCopyTo(bytes);
 
