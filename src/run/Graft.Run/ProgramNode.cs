@@ -24,6 +24,7 @@ internal sealed class ProgramNode : IAsyncDisposable
 
     private readonly ProgramOptions _options;
     private readonly PageStateMachine _machine;
+    private readonly DatabaseClaims _claims;
     private readonly ProgramFiles _files;
     private readonly StandbyDatabases _standby;
     private readonly ProgramHealth _health = new(TimeProvider.System);
@@ -43,6 +44,8 @@ internal sealed class ProgramNode : IAsyncDisposable
     private ProgramNode(ProgramOptions options, ILogger logger)
     {
         _logger = logger;
+        var fileSystems = new SharedFileSystems();
+        _claims = new DatabaseClaims(options.Databases, directory => fileSystems.FindName(directory) is not null);
         _files = new ProgramFiles(options.Databases, options.Home, MachineBoot.Read(), message =>
             Log.Warns(logger, message)
         );
@@ -85,12 +88,14 @@ internal sealed class ProgramNode : IAsyncDisposable
         CancellationToken cancellation
     )
     {
-        // If this node was killed, the old supervisor may still be terminating the application's processes. This node
-        // may vote for another leader immediately, so those processes must be gone first.
-        await Task.Run(() => Supervisor.LastRun.End(options.Home), cancellation);
+        // A node whose directories are in use must fail before it joins the cluster. The lasting lock follows later.
+        new LinuxLocalTree(options.Roots.Where(static root => Directory.Exists(root.Path))).Dispose();
         var node = new ProgramNode(options, server.LoggerFactory?.CreateLogger("Graft") ?? NullLogger.Instance);
         try
         {
+            // If this node was killed, the old supervisor may still be terminating the application's processes. This
+            // node may vote for another leader immediately, so those processes must be gone first.
+            await Task.Run(() => Supervisor.LastRun.End(options.Home), cancellation);
             await node.BeginAsync(server, cancellation);
             return node;
         }
@@ -105,6 +110,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await EndProgramAsync();
+        _claims.Dispose();
         _meter?.Dispose();
         _locator?.Dispose();
         await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);

@@ -223,21 +223,21 @@ internal static unsafe class FileCalls
     /// Takes a shared lock on one byte of a directory, and returns whether nobody else has it. Unlike flock, this can't
     /// conflict with an application that locks its data directory.
     /// </summary>
-    internal static bool TryLock(int directory)
+    internal static bool TryLock(int directory, long offset = LockOffset)
     {
-        long* range = stackalloc long[] { SharedLock, LockOffset, 1, 0 };
+        long* range = stackalloc long[] { SharedLock, offset, 1, 0 };
         Call(Number.FileControl, directory, SetLock, (nint)range);
         range[0] = ExclusiveLock;
         return Call(Number.FileControl, directory, TestLock, (nint)range) < 0 || (range[0] & 0xFFFF) == NoLock;
     }
 
     /// <summary>
-    /// Releases the lock of <see cref="TryLock"/>. Closing isn't enough, because a child process that is starting has
+    /// Releases the locks of <see cref="TryLock"/>. Closing isn't enough, because a child process that is starting has
     /// a copy of the descriptor until its exec (fcntl(2), "Open file description locks").
     /// </summary>
     internal static void Unlock(int directory)
     {
-        long* range = stackalloc long[] { NoLock, LockOffset, 1, 0 };
+        long* range = stackalloc long[] { NoLock, 0, 0, 0 };
         Call(Number.FileControl, directory, SetLock, (nint)range);
     }
 
@@ -298,6 +298,7 @@ internal static unsafe class FileCalls
     internal readonly struct RawStatus
     {
         private const uint HasBirthTime = 0x800;
+        private const ulong MountRoot = 0x2000;
 
         [FieldOffset(28)]
         internal readonly ushort Mode;
@@ -307,6 +308,9 @@ internal static unsafe class FileCalls
 
         [FieldOffset(0)]
         private readonly uint _fields;
+
+        [FieldOffset(8)]
+        private readonly ulong _attributes;
 
         [FieldOffset(16)]
         private readonly uint _links;
@@ -343,6 +347,8 @@ internal static unsafe class FileCalls
 
         [FieldOffset(140)]
         private readonly uint _minor;
+
+        internal bool IsMountRoot => (_attributes & MountRoot) != 0;
 
         /// <summary>The device, encoded as in struct stat (new_encode_dev in linux/kdev_t.h).</summary>
         internal ulong Device => (_minor & 0xFF) | (_major << 8) | ((_minor & ~0xFFu) << 12);

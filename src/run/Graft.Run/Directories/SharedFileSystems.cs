@@ -34,9 +34,13 @@ internal sealed class SharedFileSystems
             _ => null,
         };
 
+    /// <summary>Returns the name of a descriptor's file system if it may be shared, or null for a local one.</summary>
+    internal string? FindName(int descriptor) =>
+        FindName(FileCalls.FileSystemType(descriptor), () => FindFuseType(descriptor));
+
     /// <summary>Returns why a directory can't be replicated, or null if its file system is local.</summary>
     internal string? Check(int descriptor, Func<string> describe) =>
-        FindName(FileCalls.FileSystemType(descriptor), () => FindFuseType(descriptor)) is { } name
+        FindName(descriptor) is { } name
             ? $"{describe()} is on a file system that other machines may share ({name}), so Graft can't replicate it. "
                 + "Use a local disk."
             : null;
