@@ -181,6 +181,8 @@ internal sealed class ProgramNode : IAsyncDisposable
                 _options.Trash
             )
             {
+                IsLostEntry = index => _pages!.IsLost(new LogIndex(index)),
+                Comparing = _files.DiscardRecordsIfRecovered,
                 DeleteFormerDatabase = name => _files.TryDeleteReplicated(name, _stop.Token),
                 IsNewerDatabase = name => _files.TryPrepareImport(name, _machine.Tree, _stop.Token),
                 DatabaseImported = _files.ConfirmImport,

@@ -39,6 +39,8 @@ public sealed class RecoveryGapTests
                 MemoryCluster.ReadAsync(recovered, ReadConsistency.AtLeast(lost))
             );
             Assert.Equal(RejectReason.Superseded, told.Reason);
+            Assert.True(recovered.Group().IsLost(lost));
+            Assert.False(recovered.Group().IsLost(new LogIndex(1)));
             RejectedException settled = await Assert.ThrowsAsync<RejectedException>(async () =>
                 await recovered.Group().ResolveAsync(write)
             );

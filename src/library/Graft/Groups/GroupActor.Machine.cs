@@ -94,6 +94,12 @@ internal sealed partial class GroupActor : IApplierHost
 
     void IApplierHost.DigestReported(DigestReport report) => _inbox.Post(_ => _comparison.OnReport(report));
 
+    /// <summary>
+    /// Returns whether a recovery from quorum loss has discarded the entry with an index, according to the state that
+    /// this node has applied. Thread-safe.
+    /// </summary>
+    internal bool IsLost(LogIndex index) => IndexGap.Holds(_poison.Skipped, index);
+
     void IApplierHost.EntrySkipped(LogIndex entry) => _inbox.Post(_ => _poison.Skipped.Add(entry));
 
     void IApplierHost.ExecutionMissed(LogIndex entry, string reason) =>

@@ -11,6 +11,9 @@ internal interface ITreeReader
     /// </summary>
     DateTimeOffset? CompleteSince { get; }
 
+    /// <summary>A log index that this replica has applied, and that no entry's version exceeds.</summary>
+    ulong LastIndex { get; }
+
     /// <summary>The number of directories, files, links and databases, including the trash.</summary>
     int EntryCount { get; }
 

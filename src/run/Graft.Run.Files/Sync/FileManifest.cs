@@ -137,6 +137,10 @@ internal sealed class FileManifest : IDisposable
         return !isLast && FindVersion(path, status) is not null;
     }
 
+    /// <summary>Returns the log index that published the contents of a file, or 0 if that is unknown.</summary>
+    internal ulong FindIndex(TreePath path, in LocalStatus status) =>
+        (FindVersion(path, status) ?? 0) >> TreeEntry.PositionBits;
+
     /// <summary>Lists the versions of which this machine has a copy, or had one until recently.</summary>
     internal HashSet<ulong> ListVersions()
     {

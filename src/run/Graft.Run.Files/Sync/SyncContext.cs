@@ -32,6 +32,9 @@ internal sealed record SyncContext(
     /// </summary>
     internal Action<TreePath>? DeleteFormerDatabase { get; init; }
 
+    /// <summary>Returns whether a recovery from quorum loss has discarded the log entry with an index.</summary>
+    internal Func<ulong, bool> IsLostEntry { get; init; } = static _ => false;
+
     /// <summary>What the trash keeps.</summary>
     internal TrashPolicy Trash { get; init; } = new();
 

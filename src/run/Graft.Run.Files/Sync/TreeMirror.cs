@@ -5,8 +5,9 @@ namespace Graft.Run.Files;
 /// failover needn't copy them. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// A local file is overwritten or deleted only if the manifest shows that its contents were replicated. Any other file
-/// is moved aside. Databases, their companions and excluded paths are left alone.
+/// A local file is overwritten or deleted only if the manifest shows that its contents were replicated, by a log entry
+/// that the replica has applied. Any other file is moved aside. Databases, their companions and excluded paths are left
+/// alone.
 /// </remarks>
 internal sealed class TreeMirror(SyncContext context)
 {
@@ -363,7 +364,9 @@ internal sealed class TreeMirror(SyncContext context)
         ];
         if (
             files.Length > 0
-            && Array.TrueForAll(files, file => context.Manifest.IsOrdinaryCopy(file.Path, file.Status))
+            && Array.TrueForAll(files, file =>
+                context.Manifest.IsOrdinaryCopy(file.Path, file.Status) && !IsLost(file.Path, file.Status)
+            )
         )
         {
             BeginChange(database.Parent);
@@ -422,13 +425,26 @@ internal sealed class TreeMirror(SyncContext context)
         status.Kind == LocalKind.Link || status is { Kind: LocalKind.File, Size: > 0 };
 
     private bool MayDiscard(TreePath path, in LocalStatus status) =>
-        context.Manifest.IsReplicated(path, status) && FindUnreplicatedWal(path) is null;
+        IsReplicated(path, status) && FindUnreplicatedWal(path) is null;
+
+    private bool IsReplicated(TreePath path, in LocalStatus status) =>
+        context.Manifest.IsReplicated(path, status) && !IsLost(path, status);
+
+    // A record only shows that a file was published once. If the replica's history lacks that publication, the
+    // application never deleted or overwrote the contents, and this may be their only copy.
+    private bool IsLost(TreePath path, in LocalStatus status) =>
+        context.Manifest.FindIndex(path, status) is > 0 and ulong index
+        && (index > context.Tree.LastIndex || context.IsLostEntry(index));
+
+    // Lost contents were confirmed to the application, so they need an alert, and must never be pruned.
+    private bool IsUnconfirmed(TreePath path, in LocalStatus status) =>
+        context.Manifest.IsInterrupted(status) && !IsLost(path, status);
 
     // A WAL contains only changed pages, so its commits can be recovered only with the same version of the main file.
     private TreePath? FindUnreplicatedWal(TreePath database) =>
         DatabaseCompanions.WalOf(database) is { IsValid: true } wal
         && Local.Stat(wal) is { Kind: LocalKind.File, Size: > 0 } status
-        && !context.Manifest.IsReplicated(wal, status)
+        && !IsReplicated(wal, status)
         && !IsIgnored(wal, isDirectory: false)
         && Local.Stat(database).Kind == LocalKind.File
             ? wal
@@ -437,7 +453,7 @@ internal sealed class TreeMirror(SyncContext context)
     // An interrupted run may have moved a directory between roots, which doesn't change the ctime of its files.
     private bool HasLeftOtherRoot(TreePath path, LocalStatus status) =>
         context.Manifest.NeedsVerification
-        && context.Roots.Any(root => root != path.Root && context.Manifest.IsReplicated(root, status));
+        && context.Roots.Any(root => root != path.Root && IsReplicated(root, status));
 
     private void SetAside(TreePath path, in LocalStatus status)
     {
@@ -452,14 +468,13 @@ internal sealed class TreeMirror(SyncContext context)
             // The flag selects the folder, so both files need the same value.
             LocalStatus main = Local.Stat(database);
             bool isInterrupted =
-                context.Manifest.IsInterrupted(Local.Stat(wal))
-                && (context.Manifest.IsInterrupted(main) || context.Manifest.IsReplicated(database, main));
+                IsUnconfirmed(wal, Local.Stat(wal)) && (IsUnconfirmed(database, main) || IsReplicated(database, main));
             Local.SetAside(database, isInterrupted);
             Local.SetAside(wal, isInterrupted);
         }
         else if (Local.Stat(path).Kind != LocalKind.Missing)
         {
-            Local.SetAside(path, context.Manifest.IsInterrupted(status) || HasLeftOtherRoot(path, status));
+            Local.SetAside(path, IsUnconfirmed(path, status) || HasLeftOtherRoot(path, status));
             return;
         }
 

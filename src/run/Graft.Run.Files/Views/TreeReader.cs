@@ -7,6 +7,8 @@ internal abstract class TreeReader : ITreeReader
 
     public DateTimeOffset? CompleteSince => View.CompleteSince;
 
+    public ulong LastIndex => View.LastIndex;
+
     public int EntryCount => View.EntryCount;
 
     public int DatabaseCount => View.Files.Count;

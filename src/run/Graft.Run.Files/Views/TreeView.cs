@@ -45,6 +45,9 @@ internal sealed record TreeView
     /// <summary>The highest <see cref="TreeNode.ChangedAt"/>.</summary>
     internal ulong ChangedAt { get; init; }
 
+    /// <inheritdoc cref="ITreeReader.LastIndex"/>
+    internal ulong LastIndex => Math.Max(Run.Number, Math.Max(ChangedAt, LoadedAt));
+
     /// <inheritdoc cref="ITreeReader.TotalBytes"/>
     internal long TotalBytes => FileBytes + Files.Values.Sum(static file => file.Bytes);
 

@@ -220,8 +220,8 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
             ? $"Files that weren't replicated yet when the application or this machine stopped were moved to {folder}. "
                 + "If the application was rewriting a file in place, its only complete copy may be there. Delete that "
                 + "directory when you no longer need it."
-            : "Files in a replicated directory were changed outside of Graft, so the cluster doesn't have them. They "
-                + $"were moved to {folder}, and the application uses the cluster's files. "
+            : "Files in a replicated directory were changed outside of Graft, or a recovery from quorum loss has lost "
+                + $"them. They were moved to {folder}, and the application uses the cluster's files. "
                 + "To adopt a file, copy it into the replicated directory on the machine that runs the application. "
                 + $"Delete {folder} when you no longer need it.";
 

@@ -80,6 +80,7 @@ internal sealed class ProgramDirectories : IDisposable
         )
         {
             DeleteFormerDatabase = path => DeleteFormerDatabase?.Invoke(path.ToString()),
+            IsLostEntry = index => IsLostEntry(index),
             Trash = trash ?? new TrashPolicy(),
         };
         _mirror = new TreeMirror(_context);
@@ -87,6 +88,15 @@ internal sealed class ProgramDirectories : IDisposable
 
     /// <inheritdoc cref="SyncContext.DeleteFormerDatabase"/>
     internal Action<string>? DeleteFormerDatabase { get; set; }
+
+    /// <inheritdoc cref="SyncContext.IsLostEntry"/>
+    internal Func<ulong, bool> IsLostEntry { get; set; } = static _ => false;
+
+    /// <summary>
+    /// Called with <see cref="ITreeReader.LastIndex"/> before a standby checks all files, which it does first after
+    /// every start. No run is in progress.
+    /// </summary>
+    internal Action<ulong> Comparing { get; set; } = static _ => { };
 
     /// <summary>Returns whether the local file of a database in the tree continues the replicated version.</summary>
     internal Func<string, bool> IsNewerDatabase { get; set; } = static _ => false;
@@ -477,7 +487,7 @@ internal sealed class ProgramDirectories : IDisposable
             {
                 // There is no quorum, or the pass was interrupted.
             }
-            catch (Exception exception) when (exception is IOException or DiskException)
+            catch (Exception exception) when (exception is IOException or DiskException or UnauthorizedAccessException)
             {
                 string message =
                     "This machine can't update its copy of the application's directories, so it can't run the "
@@ -515,6 +525,11 @@ internal sealed class ProgramDirectories : IDisposable
             }
 
             _needsComparison = true;
+            if (isFull)
+            {
+                Comparing(Tree.LastIndex);
+            }
+
             TreePath[] databases = [.. Tree.ListDatabases().Where(path => TreeMirror.IsComplete(Tree, path.Root))];
             RunMirror(_local.Reopen() || isFull, pass.Token);
             _mirroredDatabases = databases;

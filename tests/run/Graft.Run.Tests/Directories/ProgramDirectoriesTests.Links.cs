@@ -89,6 +89,25 @@ public sealed partial class ProgramDirectoriesTests
     }
 
     [Fact]
+    public async Task A_standby_reports_the_replicas_index_before_it_deletes_a_former_database()
+    {
+        await _first.StartAsync();
+        _second.Write("app.db", "commits that a recovery has lost");
+        ulong index = 0;
+        var deleting = new TaskCompletionSource<ulong>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _second.Directories.Comparing = last => index = last;
+        _second.Directories.DeleteFormerDatabase = _ => deleting.TrySetResult(index);
+        using var stop = new CancellationTokenSource();
+
+        Task mirror = _second.Directories.MirrorAsync(static _ => default, stop.Token);
+        ulong reported = await deleting.Task.WaitAsync(TestContext.Current.CancellationToken);
+        await stop.CancelAsync();
+        await mirror;
+
+        Assert.InRange(reported, _first.Run.Number, ulong.MaxValue);
+    }
+
+    [Fact]
     public async Task A_commit_waits_for_a_write_through_a_name_that_is_gone()
     {
         await _first.StartAsync();
