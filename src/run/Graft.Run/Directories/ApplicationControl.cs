@@ -12,13 +12,9 @@ internal sealed class ApplicationControl(SupervisorLink link, ApplicationDelays 
     : IApplicationControl,
         IDisposable
 {
-    private const int ReportedRangesMax = 1 << 16;
-
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, TaskCompletionSource<WrittenRanges>> _pending = [];
-
-    // The ranges that came with barriers, until a round needs them. The supervisor reports a range only once.
-    private readonly Dictionary<(ulong Device, ulong Inode), WrittenRanges> _reported = [];
+    private readonly ReportedRanges _reported = new();
     private QuietWatch? _quiet;
     private ulong _number;
     private bool _isClosed;
@@ -63,14 +59,14 @@ internal sealed class ApplicationControl(SupervisorLink link, ApplicationDelays 
         {
             if (_quiet?.HasAllRanges(request) == true)
             {
-                return AddReported_NeedsLock(request, new WrittenRanges([], null));
+                return _reported.Take(request, new WrittenRanges([], null));
             }
         }
 
         WrittenRanges taken = await RequestAsync(number => link.TakeWritten(number, request)).WaitAsync(cancellation);
         lock (_gate)
         {
-            return AddReported_NeedsLock(request, taken);
+            return _reported.Take(request, taken);
         }
     }
 
@@ -107,7 +103,7 @@ internal sealed class ApplicationControl(SupervisorLink link, ApplicationDelays 
             if (report.File != default)
             {
                 WrittenRanges ranges = Read(body[QuietReport.Size..], report.AreRangesKnown, report.Cause);
-                _reported[(report.File.Device, report.File.Inode)] = AddReported_NeedsLock(report.File, ranges);
+                _reported.Add(report.File, ranges);
             }
         }
     }
@@ -162,19 +158,6 @@ internal sealed class ApplicationControl(SupervisorLink link, ApplicationDelays 
                     + "inotify watches (fs.inotify.max_user_watches) was reached.",
             _ => null,
         };
-
-    private WrittenRanges AddReported_NeedsLock(in WrittenRequest file, WrittenRanges later)
-    {
-        if (!_reported.Remove((file.Device, file.Inode), out WrittenRanges earlier))
-        {
-            return later;
-        }
-
-        // The ranges accumulate while rounds fail.
-        return earlier.Ranges is { } first && later.Ranges is { } second && first.Count <= ReportedRangesMax
-            ? new WrittenRanges([.. first, .. second], earlier.Cause ?? later.Cause)
-            : new WrittenRanges(null, earlier.Cause ?? later.Cause);
-    }
 
     private Task<WrittenRanges> RequestAsync(Action<ulong> send)
     {
