@@ -8,7 +8,7 @@ namespace Graft.Run.Files.Tests.Simulated;
 /// <summary>Random renames and deletions among a few names, which are therefore reused all the time.</summary>
 /// <remarks>
 /// <see cref="DirectoryHistory"/> checks after every log entry that the roots equal a state that the directories had,
-/// and that every vanished file is in the trash.
+/// and that every vanished file is in the trash. Each run ends with a restore of all deletions.
 /// </remarks>
 public sealed class DeletionModelTests
 {
@@ -57,7 +57,18 @@ public sealed class DeletionModelTests
 
         // The log would take an exception for a failed write, and try again.
         string? violation = null;
-        log.Applied = () => violation ??= Record.Exception(history.Check)?.Message;
+        TreeFile[] roots = log.ReadRoots();
+        Dictionary<string, byte[]> deleted = [];
+        log.Applied = () =>
+        {
+            violation ??= Record.Exception(history.Check)?.Message;
+            foreach (TreeFile file in roots.Where(each => each.Data is not null && IsInTrash(each.Entry)))
+            {
+                deleted[file.Path] = file.Data!;
+            }
+
+            roots = log.ReadRoots();
+        };
         List<string> steps = [];
         for (byte step = 1; step <= Steps && violation is null; step++)
         {
@@ -76,11 +87,42 @@ public sealed class DeletionModelTests
             violation ??= await barrier ?? Record.Exception(() => history.Acknowledge(history.Now))?.Message;
         }
 
+        log.Applied = null;
+        violation ??= await CheckRestoreAsync(log, clock, deleted);
         Assert.True(
             violation is null,
             $"Seed {seed}: {violation}, after {string.Join("; ", steps.Where(static each => each != ""))}"
         );
         return history.Trashed;
+
+        bool IsInTrash(TreeEntry entry) => log.Machine.Tree.FindPath(entry.Id, entry.Version)?.Root == TreePath.Trash;
+    }
+
+    // A restore must keep every present file, and put the last deleted contents at every path that is free.
+    private static async Task<string?> CheckRestoreAsync(
+        LocalPageLog log,
+        ModelClock clock,
+        Dictionary<string, byte[]> deleted
+    )
+    {
+        var before = log.ReadRoots().ToDictionary(static each => each.Path, static each => each.Data);
+        await TrashRestoration
+            .Select(log.Machine.Tree, TimeSpan.FromHours(1), clock.GetUtcNow())
+            .ApplyAsync(await log.BeginRunAsync(), clock);
+        var after = log.ReadRoots().ToDictionary(static each => each.Path, static each => each.Data);
+
+        string? wrong = after.Keys.Union(before.Keys).Union(deleted.Keys).FirstOrDefault(path => !IsCorrect(path));
+        return wrong is null ? null : $"the restore has left the wrong entry at {wrong}";
+
+        bool IsCorrect(string path) =>
+            (before.TryGetValue(path, out byte[]? old), after.TryGetValue(path, out byte[]? data)) switch
+            {
+                (true, var isKept) => isKept && data.AsSpan().SequenceEqual(old.AsSpan()),
+                (false, true) => data is null || data.AsSpan().SequenceEqual(deleted.GetValueOrDefault(path).AsSpan()),
+                _ => after.Any(file =>
+                    file.Value is not null && path.StartsWith($"{file.Key}/", StringComparison.Ordinal)
+                ),
+            };
     }
 
     // Returns a description of the change, or an empty text if the chosen one is impossible.
