@@ -32,6 +32,7 @@ public sealed class DeletionClassifierTests
             await cluster.World.DelayAsync(TimeSpan.FromSeconds(10));
 
             Assert.Equal(RejectReason.DiskFull, full.Reason);
+            Assert.InRange(full.ExcessBytes, 1, 1 << 20);
             await WriteAsync('+', 20_000, count: 40);
 
             async Task WriteAsync(char operation, int length, int count)

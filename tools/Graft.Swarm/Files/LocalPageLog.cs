@@ -16,7 +16,7 @@ internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
     private ulong _index;
     private (TreeView? View, TreeFile[] Files) _roots = (null, []);
 
-    private LocalPageLog(TimeProvider time)
+    private LocalPageLog(TimeProvider time, TreeLimits limits)
     {
         Machine = new PageStateMachine(
             new PageOptions
@@ -24,6 +24,7 @@ internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
                 Directory = "/",
                 Disk = new MemoryDisk(),
                 Inline = true,
+                Limits = limits,
             },
             time
         );
@@ -42,9 +43,9 @@ internal sealed class LocalPageLog : IPageWriter, IAsyncDisposable
     /// <summary>Called after each command is applied. May throw what a node would.</summary>
     internal Action? Applied { get; set; }
 
-    internal static async Task<LocalPageLog> OpenAsync(TimeProvider time)
+    internal static async Task<LocalPageLog> OpenAsync(TimeProvider time, TreeLimits? limits = null)
     {
-        var log = new LocalPageLog(time);
+        var log = new LocalPageLog(time, limits ?? new());
         await log.Machine.OpenAsync(new MachineContext(new ClusterId(1), new NodeId(1), GraftNode.DefaultGroup));
         await log._log.SwitchAsync(CancellationToken.None);
         return log;

@@ -21,4 +21,10 @@ public class RejectedException : GraftException
 
     /// <summary>Gets the node to retry on, if known.</summary>
     public NodeId? Leader { get; }
+
+    /// <summary>
+    /// For <see cref="RejectReason.DiskFull"/>, how much smaller the state must become. Zero if a smaller state
+    /// wouldn't help, or if another node rejected the call.
+    /// </summary>
+    internal long ExcessBytes { get; init; }
 }

@@ -78,7 +78,11 @@ internal sealed class ProposalValidator(
                 + "full. Reads still work, as do commands that free space, such as deletions. Free disk space to "
                 + "resume all writes."
                 + space.ExplainUsage()
-        );
+        )
+        {
+            // Once a snapshot fits, the node can free the log's space by itself.
+            ExcessBytes = Math.Max(0, -space.Budget.AvailableBytes),
+        };
 
     // On a full disk, still allow commands that free space, and the other entries that they need. The log's space
     // reserve covers them until the log itself rejects a write.

@@ -238,6 +238,13 @@ internal sealed class SpaceAdmission(
 
         string usage = node == core.Id ? space.ExplainUsage() : report.Usage;
         string message = $"The command had no effect, because {reason}{usage}";
-        return new RejectedException(RejectReason.DiskFull, services.Names?.In(message) ?? message);
+        return new RejectedException(RejectReason.DiskFull, services.Names?.In(message) ?? message)
+        {
+            // A smaller state needs a smaller snapshot, which leaves that much more space available.
+            ExcessBytes = Math.Max(
+                0,
+                Math.Max(need.StateBytes - report.StateBytesMax, need.Bytes - report.AvailableBytes)
+            ),
+        };
     }
 }

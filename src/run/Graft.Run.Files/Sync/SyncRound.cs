@@ -124,16 +124,17 @@ internal sealed class SyncRound
         catch (BatchRefusedException refused)
         {
             IsDiskFull = refused.IsDiskFull;
-            await AbortAsync(refused);
 
             // The tree itself refuses an operation only at one of its limits.
-            _ = refused is { IsPartial: true, IsRunOver: false } && await _trash.FreeSpaceAsync();
+            long excess = refused is { IsPartial: true, IsRunOver: false } ? FindExcessBytes() : 0;
+            await AbortAsync(refused);
+            await _trash.FreeSpaceAsync(excess);
             TreePath path = refused.Path.IsEmpty ? _context.Roots[0] : refused.Path;
             return IsRunOver
                 ? "The application's files could not be replicated, because this machine is no longer the leader."
                 : $"Could not replicate {_context.Local.Describe(path)}. {refused.Message.TrimEnd('.')}. "
                     + "Free disk space on the nodes, delete the file, or skip it with --exclude."
-                    + (IsDiskFull ? " To free space in the cluster, delete other files with graft exec." : "");
+                    + (IsDiskFull ? " To free space in the cluster, delete files with graft exec --stop-if-full." : "");
         }
     }
 
@@ -327,6 +328,21 @@ internal sealed class SyncRound
 
         publication.ThrowIfTooMany();
         return publication;
+    }
+
+    // Returns the number of bytes by which the draft would exceed the tree's limit.
+    private long FindExcessBytes()
+    {
+        ITreeReader tree = _context.Tree;
+        long growth = _reader
+            .Draft.Top.Walk()
+            .Where(static node => node.File is not null)
+            .Sum(node => node.Status.Size - (node.Origin is { } origin ? tree.Measure(origin).Bytes : 0));
+        long excess = tree.TotalBytes + growth - _context.Limits.BytesMax;
+
+        // The limit counts whole blocks.
+        long padding = (long)(tree.EntryCount + _reader.Draft.Additions) * TreeBatch.BlockBytes;
+        return Math.Max(excess, Math.Min(excess + padding, tree.TrashSize.Bytes));
     }
 
     private void Record(DraftNode node)

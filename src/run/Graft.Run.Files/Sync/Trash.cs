@@ -154,7 +154,8 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     /// <summary>Deletes the oldest folders, so that the trash doesn't fill this node's disk.</summary>
     /// <remarks>
     /// A node that is short of space delays writes for snapshots, and gives up leadership. The trash therefore gets
-    /// only half of the capacity that the roots left at their largest, and never the last tenth.
+    /// only half of the capacity that the roots left at their largest, and never the last tenth. If the roots
+    /// alone exceed the capacity, for example because another program has filled the disk, an expiry can't help.
     /// </remarks>
     internal async ValueTask KeepHeadroomAsync()
     {
@@ -162,6 +163,7 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
             tree.TrashSize.Bytes > 0
             && policy.FindCapacity() is > 0 and long capacity
             && tree.TotalBytes > capacity / 2
+            && tree.TotalBytes - tree.TrashSize.Bytes <= capacity
         )
         {
             long excess =
@@ -170,14 +172,13 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
         }
     }
 
-    /// <summary>Deletes the oldest quarter of the trash, because the cluster lacks space.</summary>
-    /// <returns>False if nothing was deleted.</returns>
-    internal ValueTask<bool> FreeSpaceAsync()
-    {
-        // Without the minimum, a disk that something else has filled would take many steps to empty a small trash.
-        long bytes = Math.Max(tree.TrashSize.Bytes / 4, policy.ExtraBytes / 64);
-        return TryExpireEarlyAsync(SelectOldest((freed, _) => freed.Bytes < bytes), SpaceReason);
-    }
+    /// <summary>Deletes the oldest folders, until a number of bytes is freed.</summary>
+    /// <returns>False if nothing was deleted, for example because the whole trash wouldn't be enough.</returns>
+    internal ValueTask<bool> FreeSpaceAsync(long bytes) =>
+        TryExpireEarlyAsync(
+            bytes <= tree.TrashSize.Bytes ? SelectOldest((freed, _) => freed.Bytes < bytes) : [],
+            SpaceReason
+        );
 
     /// <summary>Deletes the oldest folders, until a number of entries is freed.</summary>
     /// <returns>False if nothing was deleted.</returns>

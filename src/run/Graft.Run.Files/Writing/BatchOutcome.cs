@@ -14,4 +14,7 @@ internal readonly record struct BatchOutcome(PageOutcome Outcome, int Position, 
 
     /// <summary>Whether the batch was rejected for a lack of disk space.</summary>
     internal bool IsDiskFull { get; init; }
+
+    /// <inheritdoc cref="RejectedException.ExcessBytes"/>
+    internal long ExcessBytes { get; init; }
 }

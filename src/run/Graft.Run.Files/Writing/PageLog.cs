@@ -8,17 +8,15 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _gate = new();
+    private readonly SpaceRequests _space = new(time);
 
     // The number of commands that may still change the tree. Each run has a log of its own.
     private int _undecided;
 
-    // The number of times that FreeSpace has succeeded.
-    private int _freed;
-
     internal IPageWriter Writer => writer;
 
     /// <inheritdoc cref="PageRun.FreeSpace"/>
-    internal Func<ValueTask<bool>>? FreeSpace { get; set; }
+    internal Func<long, ValueTask<bool>>? FreeSpace { get; set; }
 
     /// <summary>Begins a run, which fences off further commands from earlier runs on any node.</summary>
     /// <param name="cancellation">Canceled when this node loses leadership.</param>
@@ -58,27 +56,24 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
         CancellationToken cancellation
     )
     {
-        while (true)
+        for (bool isRetry = false; ; isRetry = true)
         {
+            int freed = _space.Count;
+            BatchOutcome outcome = await SendWithoutFreeingAsync(command, isRetry ? null : commit, cancellation);
+            if (isRetry && outcome.Outcome == PageOutcome.Done)
+            {
+                _space.OnAccepted();
+            }
+
             // Commands that were in flight together need the space only once.
-            int freed = Volatile.Read(ref _freed);
-            BatchOutcome outcome = await SendWithoutFreeingAsync(command, commit, cancellation);
-            if (!outcome.IsDiskFull || FreeSpace is not { } free)
+            if (
+                !outcome.IsDiskFull
+                || FreeSpace is not { } free
+                || (freed == _space.Count && !await _space.RequestAsync(free, outcome.ExcessBytes, cancellation))
+            )
             {
                 return outcome;
             }
-
-            if (freed == Volatile.Read(ref _freed))
-            {
-                if (!await free())
-                {
-                    return outcome;
-                }
-
-                Interlocked.Increment(ref _freed);
-            }
-
-            commit = null;
         }
     }
 
@@ -152,6 +147,7 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
                 return new BatchOutcome(PageOutcome.Refused, 0, rejection.Message, 0)
                 {
                     IsDiskFull = rejection.Reason == RejectReason.DiskFull,
+                    ExcessBytes = rejection.ExcessBytes,
                 };
             }
             catch (RejectedException rejection) when (rejection.Reason == RejectReason.NotLeader && writer.IsLeader)

@@ -216,5 +216,8 @@ public sealed partial class DirectorySyncTests
         _log.Applying = command =>
             _ = _log.Machine.HasRoomFor(command, isDiskFull: Tree.TotalBytes >= bytes)
                 ? 0
-                : throw new RejectedException(RejectReason.DiskFull, "The disk is full.");
+                : throw CreateDiskFullError(Tree.TotalBytes - bytes + 1);
+
+    private static RejectedException CreateDiskFullError(long excess) =>
+        new(RejectReason.DiskFull, "The disk is full.") { ExcessBytes = excess };
 }

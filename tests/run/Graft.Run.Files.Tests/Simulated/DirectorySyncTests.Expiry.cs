@@ -101,7 +101,6 @@ public sealed partial class DirectorySyncTests
     [InlineData(true)]
     public async Task A_write_that_lacks_space_expires_the_oldest_deletions_and_succeeds(bool isTransaction)
     {
-        await BeginRunAsync(_context with { Trash = _context.Trash with { ExtraBytes = 1 << 20 } });
         ModelInode[] files = [.. "abc".Select(name => WriteLarge(_files.Root, $"{name}"))];
         await CommitAsync();
         await DeleteSlowlyAsync(files);
@@ -113,6 +112,83 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(["r/new"], ListTree());
         Assert.Equal(["r/b", "r/c"], ListTrash());
         Assert.Contains("needs the space", Assert.Single(_warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    // The leader notices the freed space only after two more rejections.
+    [InlineData(150, 3, 8)]
+    // Even an empty trash wouldn't be enough, or the size of the data isn't the cause.
+    [InlineData(1001, int.MaxValue, 10)]
+    [InlineData(0, int.MaxValue, 10)]
+    // Freeing space has no effect, so the pauses grow: 5, 10, 20 and 40 seconds.
+    [InlineData(1, int.MaxValue, 6)]
+    public async Task A_minute_of_rejections_expires_only_the_deletions_that_may_help(
+        long excess,
+        int rejections,
+        int kept
+    )
+    {
+        ModelInode[] files = [.. Enumerable.Range(0, 10).Select(n => Write(_files.Root, new byte[100], $"{n}"))];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files);
+        long start = _clock.GetTimestamp();
+        _log.Applying = command =>
+        {
+            if (!_log.Machine.HasRoomFor(command, isDiskFull: true) && rejections-- > 0)
+            {
+                _clock.Advance(TimeSpan.FromSeconds(2));
+                throw CreateDiskFullError(excess);
+            }
+        };
+
+        Write(_files.Root, [1], "new");
+        string? failure = await TryCommitAsync();
+        Assert.Equal(rejections < 0, failure is null);
+        while (failure is not null && _clock.GetElapsedTime(start) < TimeSpan.FromMinutes(1))
+        {
+            failure = await TryCommitAsync();
+        }
+
+        Assert.Equal(Enumerable.Range(10 - kept, kept).Select(static n => $"r/{n}"), ListTrash());
+    }
+
+    [Theory]
+    [InlineData(40, "r/b")]
+    [InlineData(150, "r/a r/b")]
+    public async Task The_trash_gives_way_at_the_limit_on_bytes_only_to_a_file_that_then_fits(int blocks, string kept)
+    {
+        var limits = new TreeLimits { BytesMax = 100 * TreeBatch.BlockBytes };
+        await _log.DisposeAsync();
+        _log = await LocalPageLog.OpenAsync(_clock, limits);
+        _context = _context with { Tree = Tree, Limits = limits };
+        await DirectoryImport.RunAsync(_context, await _log.BeginRunAsync(), [], CancellationToken.None);
+        await BeginRunAsync();
+        ModelInode[] files = [WriteBlocks("a", 35), WriteBlocks("b", 35)];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files);
+
+        WriteBlocks("new", blocks);
+        await TryCommitAsync();
+        await TryCommitAsync();
+
+        Assert.Equal(kept, string.Join(' ', ListTrash()));
+        Assert.Equal(blocks < 100 ? "r/new" : "", string.Join(' ', ListTree()));
+
+        ModelInode WriteBlocks(string name, int count) =>
+            Write(_files.Root, [.. Enumerable.Repeat((byte)1, count * TreeBatch.BlockBytes)], name);
+    }
+
+    [Fact]
+    public async Task The_trash_stays_while_the_roots_alone_exceed_the_capacity()
+    {
+        await BeginRunAsync(_context with { Trash = _context.Trash with { FindCapacity = static () => 99 } });
+        ModelInode[] files = [.. "ab".Select(name => Write(_files.Root, new byte[100], $"{name}"))];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files[0]);
+
+        await _sync.KeepHeadroomAsync();
+
+        Assert.Equal(["r/a"], ListTrash());
     }
 
     [Theory]
