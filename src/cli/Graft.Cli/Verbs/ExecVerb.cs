@@ -18,12 +18,17 @@ internal static class ExecVerb
         HelpName = "dir",
     };
 
+    private static readonly Option<bool> StopIfFull = new("--stop-if-full")
+    {
+        Description = "If the cluster is full, stop the application while the command runs",
+    };
+
     internal static GraftVerb Build(VerbBuilder verbs)
     {
         var verb = new GraftVerb(Name, "Run a command against a database managed by graft run", VerbGroup.Membership)
         {
             Arguments = { Words },
-            Options = { Data },
+            Options = { Data, StopIfFull },
             Examples = ["graft exec -- python manage.py migrate", "graft exec -- sqlite3 db.sqlite3"],
             Remarks =
             [
@@ -37,8 +42,10 @@ internal static class ExecVerb
                 "exits. The -q option disables repairs: graft exec lets the application restart,",
                 "and on a standby machine, it skips your command and exits with code 0. If you",
                 "install the same cron job on every machine, use graft exec -q in that job.",
-                "If the cluster is too full to replicate the application's files, graft exec",
-                "without -q also stops the application, so that your command can delete files.",
+                "If the cluster is too full to replicate the application's latest changes, your",
+                "deletions wait for those changes. With --stop-if-full, graft exec then stops",
+                "the application and moves the changed files aside, so that your command can",
+                "free space.",
                 "Your command runs as the same operating system user as the application. Only",
                 "that user and root can use graft exec.",
             ],
@@ -77,7 +84,11 @@ internal static class ExecVerb
             );
         }
 
-        ExecReply reply = Execute(data, mayRepair: !run.IsQuiet);
+        ExecReply reply = Execute(
+            data,
+            (run.IsQuiet ? ExecConsent.None : ExecConsent.Repair)
+                | (run.Typed.GetValue(StopIfFull) ? ExecConsent.StopIfFull : ExecConsent.None)
+        );
         switch (reply.Kind)
         {
             case ExecOutcome.Ended:
@@ -178,12 +189,12 @@ internal static class ExecVerb
         }
     }
 
-    private static ExecReply Execute(string dataDirectory, bool mayRepair)
+    private static ExecReply Execute(string dataDirectory, ExecConsent consent)
     {
         try
         {
             using var call = new ExecCall(ExecEndpoint.PathIn(dataDirectory));
-            return call.Run(mayRepair);
+            return call.Run(consent);
         }
         catch (SocketException exception) when (exception.SocketErrorCode == SocketError.AccessDenied)
         {

@@ -28,14 +28,14 @@ internal sealed class ExecCall : IDisposable
     /// <summary>
     /// Runs the command that follows this process's first <c>--</c> argument alongside the application.
     /// </summary>
-    /// <param name="mayRepair">Whether the command may run in place of an application that keeps failing.</param>
+    /// <param name="consent">The cases in which the command may run in place of the application.</param>
     /// <exception cref="IOException">The application was stopped, which also stopped the command.</exception>
-    internal ExecReply Run(bool mayRepair = false)
+    internal ExecReply Run(ExecConsent consent = ExecConsent.None)
     {
         byte[] response = Receive(1);
         if (response is [(byte)ExecOutcome.Offered])
         {
-            _node.Send([mayRepair ? (byte)1 : (byte)0]);
+            _node.Send([(byte)consent]);
             response = Receive(1);
         }
 

@@ -19,8 +19,8 @@ internal enum ExecOutcome : byte
     NotStarted = 4,
 
     /// <summary>
-    /// The application may be down, and this node can keep it stopped to run the command. The client must reply with
-    /// one byte: 1 to accept, or 0 to decline. Another outcome follows.
+    /// The application may be down or the cluster is full, and this node can run the command without the application.
+    /// The client must reply with an <see cref="ExecConsent"/> in one byte. Another outcome follows.
     /// </summary>
     Offered = 5,
 }

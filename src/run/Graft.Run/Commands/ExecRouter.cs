@@ -76,7 +76,7 @@ internal sealed class ExecRouter(
         await abandoned.CancelAsync();
     }
 
-    private static async Task<bool> OfferRepairAsync(Socket caller, CancellationToken cancellation)
+    private static async Task<ExecConsent> OfferRepairAsync(Socket caller, CancellationToken cancellation)
     {
         caller.Send([(byte)ExecOutcome.Offered]);
         while (!caller.Poll(TimeSpan.Zero, SelectMode.SelectRead))
@@ -88,28 +88,31 @@ internal sealed class ExecRouter(
     }
 
     // Doesn't block, because the socket is readable. An asynchronous read would make the socket non-blocking.
-    private static bool ReadAnswer(Socket caller)
+    private static ExecConsent ReadAnswer(Socket caller)
     {
         Span<byte> answer = stackalloc byte[1];
-        return caller.Receive(answer) == 1 && answer[0] == 1;
+        return caller.Receive(answer) == 1 ? (ExecConsent)answer[0] : ExecConsent.None;
     }
 
     private async Task RouteAsync(Socket caller, CancellationToken cancellation)
     {
         long began = TimeProvider.System.GetTimestamp();
-        bool? mayRepair = null;
+        ExecConsent? consent = null;
         while (true)
         {
             (ExecSituation situation, string leader) = await ObserveAsync(cancellation);
             RunCommands? commands = host.Runner.Commands;
             situation = situation with { IsDiskFull = situation.IsLeader && host.Runner.IsDiskFull };
+            consent ??= situation.IsDown || situation.IsDiskFull ? await OfferRepairAsync(caller, cancellation) : null;
+            bool mayRepair = consent?.HasFlag(ExecConsent.Repair) == true;
             situation = situation with
             {
                 HasRun = situation.IsLeader ? commands is not null : situation.HasRun,
                 IsOverdue = TimeProvider.System.GetElapsedTime(began) > WaitMax,
-                IsUnattended = situation.IsDown && !(mayRepair ??= await OfferRepairAsync(caller, cancellation)),
+                IsUnattended = situation.IsDown && !mayRepair,
+                StopsIfFull = consent?.HasFlag(ExecConsent.StopIfFull) == true,
             };
-            if (mayRepair == true && situation.Route is (ExecRoute.Here or ExecRoute.Maintenance))
+            if (mayRepair && situation.Route is (ExecRoute.Here or ExecRoute.Maintenance))
             {
                 await RefuseIfPrecededAsync(cancellation);
             }

@@ -28,15 +28,17 @@ internal readonly record struct ExecSituation(bool IsLeader, ProgramState State,
     /// <remarks>A deletion would wait for those changes, so the run must end before a command frees space.</remarks>
     internal bool IsDiskFull { get; init; }
 
+    /// <summary>Whether the command was started with <c>--stop-if-full</c>.</summary>
+    internal bool StopsIfFull { get; init; }
+
     /// <summary>Whether the application may be down. Only then does <see cref="IsUnattended"/> matter.</summary>
     internal bool IsDown =>
-        IsDiskFull
-        || (State != ProgramState.Up && (Failures > 0 || State is ProgramState.Maintenance or ProgramState.Waiting));
+        State != ProgramState.Up && (Failures > 0 || State is ProgramState.Maintenance or ProgramState.Waiting);
 
     /// <remarks>
     /// A command must not run alongside an application that is about to crash, which would kill the command. Nor may a
     /// command stop an application that is merely slow to start. So an unclear situation waits until it becomes clear,
-    /// and a maintenance run begins only between two attempts, or if the disks are full.
+    /// and a maintenance run begins only between two attempts, or if the user has asked for one on full disks.
     /// </remarks>
     internal ExecRoute Route =>
         State switch
@@ -45,9 +47,7 @@ internal readonly record struct ExecSituation(bool IsLeader, ProgramState State,
                 ? ExecRoute.Skip
                 : ExecRoute.Refuse,
             ProgramState.Waiting => ExecRoute.Refuse,
-            not ProgramState.Maintenance when IsDiskFull && HasRun => IsUnattended
-                ? ExecRoute.Here
-                : ExecRoute.Maintenance,
+            not ProgramState.Maintenance when IsDiskFull && HasRun && StopsIfFull => ExecRoute.Maintenance,
             ProgramState.Maintenance when !IsLeader || IsUnattended => ExecRoute.Refuse,
             ProgramState.Failing
                 when !HasRun && !IsUnattended && (Failures >= FailoverPolicy.AttemptsPerMachine || IsOverdue) =>

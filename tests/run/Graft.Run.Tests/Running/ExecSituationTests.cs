@@ -24,10 +24,14 @@ public sealed class ExecSituationTests
     [InlineData("Starting", 3, "running", "Wait", "Wait")]
     [InlineData("Starting", 3, "running overdue", "Here", "Refuse")]
     [InlineData("Standby", 3, "", "Wait", "Wait")]
-    // Only a run without the application's unreplicated changes can free space.
-    [InlineData("Up", 0, "running full", "Maintenance", "Skip")]
+    // Only a run without the application's unreplicated changes can free space, but the user must ask for one.
+    [InlineData("Up", 0, "running full", "Here", "Skip")]
+    [InlineData("Up", 0, "running full stop", "Maintenance", "Skip")]
+    [InlineData("Up", 0, "running full stop quiet", "Maintenance", "Skip")]
+    [InlineData("Up", 0, "running stop", "Here", "Skip")]
+    [InlineData("Failing", 3, "running full", "Wait", "Wait")]
     [InlineData("Up", 0, "running full quiet", "Here", "Skip")]
-    [InlineData("Maintenance", 0, "running full", "Here", "Refuse")]
+    [InlineData("Maintenance", 0, "running full stop", "Here", "Refuse")]
     // Skipping claims that the leader runs the command.
     [InlineData("Standby", 0, "silent", "Wait", "Refuse")]
     [InlineData("Standby", 3, "quiet silent", "Wait", "Refuse")]
@@ -44,6 +48,7 @@ public sealed class ExecSituationTests
             HasRun = facts.Contains("running", StringComparison.Ordinal),
             IsOverdue = facts.Contains("overdue", StringComparison.Ordinal),
             IsUnattended = facts.Contains("quiet", StringComparison.Ordinal),
+            StopsIfFull = facts.Contains("stop", StringComparison.Ordinal),
         };
 
         bool isFull = facts.Contains("full", StringComparison.Ordinal);
