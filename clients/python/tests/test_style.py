@@ -3,7 +3,7 @@ import sys
 import pytest
 from cluster import ROOT, run
 
-RUFF = "--no-cache --config pyproject.toml . ../conformance"
+RUFF = "--no-cache --config pyproject.toml . ../conformance ../../tools/bulk-bench"
 
 
 @pytest.mark.parametrize(

@@ -27,6 +27,8 @@ internal sealed class ServerChild : IAsyncDisposable
         _process.BeginErrorReadLine();
     }
 
+    internal int Id => _process.Id;
+
     /// <summary>The CPU time that the process has used.</summary>
     internal TimeSpan ProcessorTime
     {

@@ -39,6 +39,7 @@ internal static class ReportCommand
 
               cluster, http, transactions, locks, strangers, dotnet, idle  complete nodes
               postgres, python                                             SQL against replicated PostgreSQL
+              bulk                                                         bulk work against PostgreSQL and SQLite
               replication                                                  effects against statement replication
               changes                                                      the delay and cost of row changes
               databases, scale                                             many named databases

@@ -8,7 +8,7 @@ using Graft.Data;
 
 namespace Graft.DataBench.Comparison;
 
-/// <summary>Three <c>graft start</c> processes. The first is the leader.</summary>
+/// <summary>A cluster of <c>graft start</c> processes. The first is the leader.</summary>
 /// <param name="folder">The prefix of the data directories.</param>
 /// <param name="program">The path of Graft.Cli.dll.</param>
 /// <param name="provider">The path of another build's Graft.Data.Core.dll, or null for this build's.</param>
@@ -25,10 +25,17 @@ internal sealed class GraftCluster(string folder, string program, string? provid
 
     public TimeSpan ProcessorTime => new(_servers.Sum(static server => server.ProcessorTime.Ticks));
 
+    public IEnumerable<int> ProcessIds => _servers.Select(static server => server.Id);
+
+    internal int Nodes { get; init; } = 3;
+
+    /// <summary>Additional options of <c>graft start</c>.</summary>
+    internal string[] ExtraOptions { get; init; } = [];
+
     public async Task StartAsync(string root, Func<int, int> route, Func<int, int> clientRoute, CancellationToken stop)
     {
         string? first = null;
-        foreach (int port in FreePorts.Find(3))
+        foreach (int port in FreePorts.Find(Nodes))
         {
             string advertised = AddressOf(route(port));
             string[] peer = first is null ? ["--bootstrap"] : ["-c", first];
@@ -36,6 +43,7 @@ internal sealed class GraftCluster(string folder, string program, string? provid
 
             // The longer election timeout keeps the leader in place while the clients saturate the machine.
             string[] options = ["--election-timeout", "2s", "--log-level", "warn", "--json", "--tied"];
+            options = [.. options, .. ExtraOptions];
             _servers.Add(
                 ServerChild.Start(
                     "dotnet",
@@ -77,6 +85,12 @@ internal sealed class GraftCluster(string folder, string program, string? provid
 
     private async Task<long> ReadTermAsync(CancellationToken stop)
     {
+        // A single node can't lose its leadership, and may require TLS.
+        if (Nodes == 1)
+        {
+            return 0;
+        }
+
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         using JsonDocument status = JsonDocument.Parse(
             await http.GetStringAsync(new Uri($"http://{_leader}/status"), stop)

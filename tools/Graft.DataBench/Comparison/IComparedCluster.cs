@@ -2,7 +2,7 @@ using System.Data.Common;
 
 namespace Graft.DataBench.Comparison;
 
-/// <summary>Three nodes of one of the compared systems. Disposing the cluster stops them.</summary>
+/// <summary>The nodes of one of the compared systems. Disposing the cluster stops them.</summary>
 internal interface IComparedCluster : IAsyncDisposable
 {
     /// <summary>The system's name and version.</summary>
@@ -13,6 +13,9 @@ internal interface IComparedCluster : IAsyncDisposable
 
     /// <summary>The CPU time that all nodes have used.</summary>
     TimeSpan ProcessorTime { get; }
+
+    /// <summary>The ID of each node's main process.</summary>
+    IEnumerable<int> ProcessIds { get; }
 
     /// <summary>Starts the nodes, and waits until all of them replicate.</summary>
     /// <param name="root">The parent of the data directories.</param>

@@ -5,16 +5,15 @@ using Npgsql;
 
 namespace Graft.DataBench.Comparison;
 
-/// <summary>A PostgreSQL primary whose commits wait for an fsync on either of its two standbys.</summary>
+/// <summary>A PostgreSQL primary whose commits wait for an fsync on one of its standbys, if it has any.</summary>
 /// <param name="programs">The directory of the binaries.</param>
 internal sealed class PostgresCluster(string programs) : IComparedCluster
 {
     // The unit of the times in /proc/PID/stat (proc_pid_stat(5)).
     private const double TicksPerSecond = 100;
 
-    private static readonly string[] Settings =
+    private static readonly string[] ReplicationSettings =
     [
-        "max_connections = 300",
         "synchronous_standby_names = 'ANY 1 (*)'",
         "wal_keep_size = 256MB",
     ];
@@ -34,19 +33,31 @@ internal sealed class PostgresCluster(string programs) : IComparedCluster
     {
         get
         {
-            int[] parents = [.. _servers.Select(static server => server.ProcessId)];
+            int[] parents = [.. ProcessIds];
             long ticks = Directory.EnumerateDirectories("/proc").Sum(folder => ReadTicks(folder, parents));
             return TimeSpan.FromSeconds(ticks / TicksPerSecond);
         }
     }
 
+    public IEnumerable<int> ProcessIds => _servers.Select(static server => server.ProcessId);
+
+    internal int Nodes { get; init; } = 3;
+
+    /// <summary>Additional lines of postgresql.conf.</summary>
+    internal string[] ExtraSettings { get; init; } = [];
+
     public async Task StartAsync(string root, Func<int, int> route, Func<int, int> clientRoute, CancellationToken stop)
     {
-        _servers.Add(await PostgresServer.StartAsync(programs, Path.Join(root, "postgres0"), Settings, stop));
+        string[] settings = ["max_connections = 300", .. Nodes > 1 ? ReplicationSettings : [], .. ExtraSettings];
+        _servers.Add(await PostgresServer.StartAsync(programs, Path.Join(root, "postgres0"), settings, stop));
         _clientPort = clientRoute(_servers[0].Port);
         int primary = route(_servers[0].Port);
-        _servers.Add(await PostgresServer.StartStandbyAsync(programs, Path.Join(root, "postgres1"), primary, stop));
-        _servers.Add(await PostgresServer.StartStandbyAsync(programs, Path.Join(root, "postgres2"), primary, stop));
+        while (_servers.Count < Nodes)
+        {
+            string data = Path.Join(root, $"postgres{_servers.Count}");
+            _servers.Add(await PostgresServer.StartStandbyAsync(programs, data, primary, stop));
+        }
+
         for (int attempt = 0; attempt < 300 && !await HasStandbysAsync(stop); attempt++)
         {
             await Task.Delay(100, stop);
@@ -116,6 +127,6 @@ internal sealed class PostgresCluster(string programs) : IComparedCluster
         await using DbCommand command = connection.CreateCommand();
         command.CommandText =
             "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum' AND state = 'streaming'";
-        return await command.ExecuteScalarAsync(stop) is 2L;
+        return await command.ExecuteScalarAsync(stop) is long standbys && standbys == Nodes - 1;
     }
 }
