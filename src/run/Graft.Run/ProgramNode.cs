@@ -2,6 +2,7 @@ using Graft.Consensus;
 using Graft.Network;
 using Graft.Run.Files;
 using Graft.Server;
+using Graft.Storage;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -88,14 +89,19 @@ internal sealed class ProgramNode : IAsyncDisposable
         CancellationToken cancellation
     )
     {
+        // If this node was killed, the old supervisor may still be terminating the application's processes. This node
+        // may vote for another leader immediately, so those processes must be gone first. The lock proves that they
+        // don't belong to a node that is still running.
+        using (DirectoryIdentity.LockIfUsed(new FileDisk(options.Home), "a starting node"))
+        {
+            await Task.Run(() => Supervisor.LastRun.End(options.Home), cancellation);
+        }
+
         // A node whose directories are in use must fail before it joins the cluster. The lasting lock follows later.
         new LinuxLocalTree(options.Roots.Where(static root => Directory.Exists(root.Path))).Dispose();
         var node = new ProgramNode(options, server.LoggerFactory?.CreateLogger("Graft") ?? NullLogger.Instance);
         try
         {
-            // If this node was killed, the old supervisor may still be terminating the application's processes. This
-            // node may vote for another leader immediately, so those processes must be gone first.
-            await Task.Run(() => Supervisor.LastRun.End(options.Home), cancellation);
             await node.BeginAsync(server, cancellation);
             return node;
         }

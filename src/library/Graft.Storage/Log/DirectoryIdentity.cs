@@ -45,6 +45,10 @@ internal sealed class DirectoryIdentity
 
     private uint OwnTimeoutMilliseconds => (uint)Math.Ceiling(_options.ElectionTimeout.TotalMilliseconds);
 
+    /// <summary>Locks a directory that has been locked before. Otherwise creates nothing, and returns null.</summary>
+    internal static IDisposable? LockIfUsed(IDisk disk, string holder) =>
+        disk.FileExists(LockPath) ? Lock(disk, holder) : null;
+
     internal static IDisposable Lock(IDisk disk, string holder)
     {
         try

@@ -11,15 +11,16 @@ namespace Graft.Run.Supervisor;
 internal sealed unsafe class RunMark
 {
     private const int ResidentSet = 5;
-    private readonly ulong _value;
 
     /// <param name="home">The node's data directory. All of its runs share one marker.</param>
     internal RunMark(string home)
     {
         // The value exceeds any machine's memory, so applications that do read the limit are not restricted.
         byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes(Path.GetFullPath(home)));
-        _value = (1UL << 62) | (BitConverter.ToUInt64(hash) >> 3);
+        Value = (1UL << 62) | (BitConverter.ToUInt64(hash) >> 3);
     }
+
+    internal ulong Value { get; }
 
     /// <summary>
     /// Marks this process and all future descendants. Returns false if that isn't permitted, because an administrator
@@ -28,8 +29,8 @@ internal sealed unsafe class RunMark
     internal bool TryApply()
     {
         ulong* limits = stackalloc ulong[2];
-        limits[0] = _value;
-        limits[1] = _value;
+        limits[0] = Value;
+        limits[1] = Value;
         return Linux.Call(SystemCall.Limit, 0, ResidentSet, (nint)limits) == 0;
     }
 
@@ -39,7 +40,7 @@ internal sealed unsafe class RunMark
         var processes = new List<int>();
         ProcessFolder.ReadNumbers("/proc\0"u8, processes);
         processes.RemoveAll(process =>
-            process == Environment.ProcessId || ProcessFolder.ReadSoftLimit(process, "Max resident set"u8) != _value
+            process == Environment.ProcessId || ProcessFolder.ReadSoftLimit(process, "Max resident set"u8) != Value
         );
         return processes;
     }
