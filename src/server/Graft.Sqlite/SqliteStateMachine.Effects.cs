@@ -149,6 +149,7 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
             InitialSettings = _services.Options.InitialSettings,
             Space = _services.Space,
             Spool = effects?.Spool,
+            HeldCommits = _heldCommits,
             Memory = Memory,
             SharedPages = _services.SharedPages,
             Idle = _services.NamedBudgets?.Idle,
@@ -164,8 +165,11 @@ public sealed partial class SqliteStateMachine : IExecutingStateMachine
         };
     }
 
-    async ValueTask IExecutingStateMachine.StagePartAsync(int number, ReadOnlyMemory<byte> part) =>
+    async ValueTask IExecutingStateMachine.StagePartAsync(int number, ReadOnlyMemory<byte> part)
+    {
+        _reexecutor?.Commit.Add(number, part.Span);
         await _services.Writer.RunAsync(() => EffectsTarget().Stage(number, part.Span));
+    }
 
     async ValueTask IExecutingStateMachine.DiscardPartsAsync() => await _services.Writer.RunAsync(RollBack);
 

@@ -7,6 +7,8 @@ public sealed partial class SqliteStateMachine : ILockingStateMachine
 {
     private const int ExaminedBytesMax = 64 * 1024;
 
+    private readonly HeldCommits _heldCommits = new();
+
     /// <summary>
     /// Gets counts of the transactions that are open on this node and of the outcomes of earlier ones. Thread-safe.
     /// </summary>
@@ -50,6 +52,11 @@ public sealed partial class SqliteStateMachine : ILockingStateMachine
     QueryUse ILockingStateMachine.UseOf(ReadOnlyMemory<byte> query) => Remote.UseOf(query);
 
     ValueTask<ExpandedCommit>? ILockingStateMachine.Expand(ReadOnlyMemory<byte> command) => Remote.Expand(command);
+
+    HeldCommand? ILockingStateMachine.Hold(ReadOnlyMemory<byte> command) =>
+        _replica is EffectsReplica && HasAgreed && EngineConfig.Current.Rules.HasCommitHandles
+            ? _heldCommits.Hold(command)
+            : null;
 
     void ILockingStateMachine.AttachLock(IWriteLock writeLock) => Transactions.WriteLock = writeLock;
 

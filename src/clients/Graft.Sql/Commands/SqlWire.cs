@@ -359,6 +359,11 @@ internal static class SqlWire
 
     private static string DescribeTransaction(ReadOnlyMemory<byte> body)
     {
+        if (CommitHandle.Is(body.Span))
+        {
+            return "commit a large transaction";
+        }
+
         var texts = new List<string> { "BEGIN" };
         foreach (TransactionCall call in TransactionCodec.Read(body, out _))
         {

@@ -88,6 +88,25 @@ internal static class TransactionCodec
         return writer.Written.ToArray();
     }
 
+    /// <summary>Returns an upper bound on the bytes that a call adds to the command.</summary>
+    internal static long SizeOf(TransactionCall call)
+    {
+        // The level, the time and its order, and the digest.
+        const int FixedBytes = 1 + 7 + 1 + DigestBytes;
+        long bytes =
+            FixedBytes
+            + SqlByteWriter.SizeOfBlob(call.Body.Length)
+            + SqlByteWriter.SizeOfBlob(call.RecordedResults.Length)
+            + SqlByteWriter.SizeOf(call.Ids.Runs.Count);
+        for (int i = 0; i < call.Ids.Runs.Count; i++)
+        {
+            IdRun run = call.Ids.Runs[i];
+            bytes += SqlByteWriter.SizeOfText(run.Table) + sizeof(long) + SqlByteWriter.SizeOf(run.Count);
+        }
+
+        return bytes;
+    }
+
     /// <summary>
     /// Rounds a step budget to one that a command can encode: a multiple of 1,000, capped at the request maximum.
     /// </summary>
@@ -144,12 +163,12 @@ internal static class TransactionCodec
         return calls;
     }
 
-    /// <summary>Reads the settings of a transaction, without its calls.</summary>
+    /// <summary>Reads the settings of a transaction, from its commit or from a <see cref="CommitHandle"/>.</summary>
     /// <exception cref="SqlFormatException">The command is malformed.</exception>
     internal static TransactionHead ReadHead(ReadOnlyMemory<byte> body)
     {
         const int All = ForeignKeysOff | HasRecordedResults | IsCheap | HasUuidSeed | HasTimes;
-        ReadHead(body, All, out TransactionHead head, out _);
+        ReadHead(CommitHandle.Unwrap(body), All, out TransactionHead head, out _);
         return head;
     }
 

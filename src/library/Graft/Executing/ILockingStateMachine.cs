@@ -25,6 +25,13 @@ internal interface ILockingStateMachine
     ValueTask<ExpandedCommit>? Expand(ReadOnlyMemory<byte> command);
 
     /// <summary>
+    /// Keeps a command that exceeds the size limit for this node's executor. Accepts any bytes, and is called from any
+    /// thread.
+    /// </summary>
+    /// <returns>Null unless the command is a commit that can be executed in this way.</returns>
+    HeldCommand? Hold(ReadOnlyMemory<byte> command);
+
+    /// <summary>
     /// Called instead of <see cref="IStateMachine.QueryAsync"/>. A query that waits for the lock must give up before
     /// the deadline, so that its client learns that nothing happened. A query may pin its state at any time, and must
     /// record that state's index in the context.

@@ -153,6 +153,9 @@ internal sealed class WriteLock
     /// <inheritdoc cref="ILockingStateMachine.Expand"/>
     internal ValueTask<ExpandedCommit>? Expand(ReadOnlyMemory<byte> command) => _machine?.Expand(command);
 
+    /// <inheritdoc cref="ILockingStateMachine.Hold"/>
+    internal HeldCommand? HoldCommand(ReadOnlyMemory<byte> command) => _machine?.Hold(command);
+
     /// <summary>Returns whether a command is the holder's commit. Thread-safe.</summary>
     internal bool IsHolders(ReadOnlyMemory<byte> command) => _holder?.Owns(_machine!.LockUseOf(command)) == true;
 

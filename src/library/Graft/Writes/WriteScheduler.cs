@@ -38,11 +38,12 @@ internal sealed class WriteScheduler(IWriteTurns? shared, Func<GroupId, IWriteTu
         CancellationToken cancellation
     ) =>
         group.WriteLock?.Expand(command) is { } expanding
-            ? CommitByReferenceAsync(group, expanding, options, caller, hops, cancellation)
+            ? CommitByReferenceAsync(group, command, expanding, options, caller, hops, cancellation)
             : ScheduleAsync(group, command, options, caller, hops, cancellation);
 
     private async ValueTask<WriteResult> CommitByReferenceAsync(
         GroupActor group,
+        ReadOnlyMemory<byte> reference,
         ValueTask<ExpandedCommit> expanding,
         WriteOptions options,
         Hello? caller,
@@ -53,10 +54,46 @@ internal sealed class WriteScheduler(IWriteTurns? shared, Func<GroupId, IWriteTu
         CallerContext.Leave();
         Instant deadline = group.Now + (options.Timeout > TimeSpan.Zero ? options.Timeout : group.DefaultTimeout);
         ExpandedCommit commit = await expanding;
-        options = options with { Timeout = new TimeSpan(Math.Max(1, (deadline - group.Now).Ticks)) };
-        WriteResult result = await ScheduleAsync(group, commit.Command, options, caller, hops, cancellation);
+        WriteResult result;
+        try
+        {
+            result = await SendAsync(commit.Command);
+        }
+        catch (RejectedException rejected) when (rejected.Reason == RejectReason.TooLarge)
+        {
+            // The client may send the commit in parts, under other numbers, only once no attempt of this write can
+            // commit. The unexpanded reference gets an earlier attempt's result, or a rejection that proves this.
+            result = await SendAsync(reference);
+        }
+
         commit.Settle?.Invoke(result.Answer);
         return result;
+
+        ValueTask<WriteResult> SendAsync(ReadOnlyMemory<byte> command)
+        {
+            var left = new TimeSpan(Math.Max(1, (deadline - group.Now).Ticks));
+            return ScheduleAsync(group, command, options with { Timeout = left }, caller, hops, cancellation);
+        }
+    }
+
+    private async ValueTask<WriteResult> WriteHeldAsync(
+        GroupActor group,
+        HeldCommand held,
+        WriteOptions options,
+        Hello? caller,
+        byte hops,
+        CancellationToken cancellation
+    )
+    {
+        CallerContext.Leave();
+        try
+        {
+            return await ScheduleAsync(group, held.Handle, options, caller, hops, cancellation);
+        }
+        finally
+        {
+            held.Release();
+        }
     }
 
     private ValueTask<WriteResult> ScheduleAsync(
@@ -68,6 +105,15 @@ internal sealed class WriteScheduler(IWriteTurns? shared, Func<GroupId, IWriteTu
         CancellationToken cancellation
     )
     {
+        if (
+            command.Length > group.CommandBytesMax
+            && group.View.Role == Role.Leader
+            && group.WriteLock?.HoldCommand(command) is { } held
+        )
+        {
+            return WriteHeldAsync(group, held, options, caller, hops, cancellation);
+        }
+
         command = group.Admit(command, options, isFromNode: caller?.Node is not null);
         IWriteTurns? turns = own?.Invoke(group.Id) ?? shared;
         bool mayEnter = group.View.Role == Role.Leader && command.Length <= group.CommandBytesMax;

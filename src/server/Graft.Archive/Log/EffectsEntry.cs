@@ -12,6 +12,14 @@ internal static class EffectsEntry
         && EntryEnvelope.TryRead(entry.Payload, out EntryEnvelope envelope, out _)
         && envelope.Body == EntryBody.Part;
 
+    /// <summary>Returns the content of a part, or null for any other entry.</summary>
+    internal static EffectsPart? PartOf(in StoredEntry entry) =>
+        IsPart(entry)
+        && EntryEnvelope.TryRead(entry.Payload, out EntryEnvelope envelope, out _)
+        && EffectsPart.TryRead(envelope.BodyOf(entry.Payload), out EffectsPart part)
+            ? part
+            : null;
+
     /// <summary>Returns the header of an execution's final entry, or null for any other entry.</summary>
     internal static EffectsHeader? HeaderOf(in StoredEntry entry) =>
         entry.Kind == EntryKind.Command

@@ -21,6 +21,7 @@ internal sealed class CommandMatcher(TextPattern pattern)
     private const int UploadsMax = 256;
     private const int EndedMax = 4;
 
+    private readonly LoggedCommit _commit = new();
     private readonly SortedDictionary<long, SortedDictionary<int, ReadOnlyMemory<byte>>> _parts = [];
     private readonly OrderedDictionary<string, (byte[] End, string? Excerpt)> _uploads = new(StringComparer.Ordinal);
 
@@ -29,12 +30,20 @@ internal sealed class CommandMatcher(TextPattern pattern)
 
     /// <summary>Searches the next entry.</summary>
     /// <returns>Null if the entry isn't a client's write, or doesn't match.</returns>
-    internal MatchedWrite? Match(in StoredEntry entry) =>
-        EntryText.TimeOf(entry.Kind, entry.Payload) is { } time
-        && EntryEnvelope.TryReadCommand(entry.Payload, out ReadOnlyMemory<byte> command)
-        && Match(command) is { } text
+    internal MatchedWrite? Match(in StoredEntry entry)
+    {
+        if (EffectsEntry.PartOf(entry) is { IsOverflow: false } part)
+        {
+            _commit.Add(part.Number, part.Bytes.Span);
+        }
+
+        return
+            EntryText.TimeOf(entry.Kind, entry.Payload) is { } time
+            && EntryEnvelope.TryReadCommand(entry.Payload, out ReadOnlyMemory<byte> command)
+            && Match(_commit.Expand(command)) is { } text
             ? new(entry.Id.Index.Value, time, SqlWire.UserOf(command), text)
             : null;
+    }
 
     // Returns the command's SQL followed by its values, or null if the command doesn't match.
     private string? Match(ReadOnlyMemory<byte> command)
@@ -72,7 +81,7 @@ internal sealed class CommandMatcher(TextPattern pattern)
     {
         isTransaction =
             SqlCommandCodec.ReadOwnKind(command, out ReadOnlyMemory<byte> body) == SqlCommandKind.Transaction;
-        if (!isTransaction)
+        if (!isTransaction || CommitHandle.Is(body.Span))
         {
             return SqlCommandCodec.Decode(command)?.Statements ?? [];
         }

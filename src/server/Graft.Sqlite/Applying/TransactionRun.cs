@@ -46,7 +46,7 @@ internal sealed class TransactionRun(WriterSession session, EntryExecutor? share
     /// <summary>The total steps of all calls.</summary>
     internal long StepsTaken => _executor.StepsTaken;
 
-    /// <summary>The approximate size of <see cref="Command"/> in bytes.</summary>
+    /// <summary>An upper bound on the size of the calls in <see cref="Command"/>.</summary>
     internal long CommandBytes { get; private set; }
 
     /// <summary>The calls that have been recorded.</summary>
@@ -169,7 +169,7 @@ internal sealed class TransactionRun(WriterSession session, EntryExecutor? share
         _executor.Calls.UndoCalls(ResultCode.Abort, "");
         _calls.Clear();
         _calls.AddRange(calls);
-        CommandBytes = calls.Sum(static call => (long)call.Body.Length + call.RecordedResults.Length);
+        CommandBytes = calls.Sum(TransactionCodec.SizeOf);
         if (RecordedCalls.Run(_executor.Calls, _head, _calls, isAgain: false, out int at) == CallEnd.Done)
         {
             return null;
@@ -243,7 +243,7 @@ internal sealed class TransactionRun(WriterSession session, EntryExecutor? share
         {
             (call.Digest, call.RecordedResults) = (_executor.Calls.AnswerDigest, _executor.Calls.TakeRecorded());
             call.Body = session.Hooks.Ids?.Written(call.Body) ?? call.Body;
-            CommandBytes += call.Body.Length + call.RecordedResults.Length;
+            CommandBytes += TransactionCodec.SizeOf(call);
             if (session.Temporary.IsUsed)
             {
                 session.Temporary.Recent?.Scan(call.Body.Span);

@@ -6,17 +6,20 @@ internal readonly ref struct SqlEffectsPart
     /// <summary>The size of the header: version and page change.</summary>
     internal const int HeaderBytes = 2;
 
-    /// <summary>A delta or a replacement. The same for all parts and the final piece.</summary>
+    /// <summary>
+    /// A delta or a replacement, as in the final piece. The first parts have no change if they contain a
+    /// <see cref="LoggedCommit"/>.
+    /// </summary>
     internal PageChange Change { get; private init; }
 
-    /// <summary>One piece of a delta, or the next bytes of a replacement file.</summary>
+    /// <summary>One piece of a delta, or the next bytes of a replacement file or a commit.</summary>
     internal ReadOnlySpan<byte> Pages { get; private init; }
 
     /// <summary>Decodes a part. The result references the input.</summary>
     /// <exception cref="SqlFormatException">The bytes are malformed, or were written by a newer release.</exception>
     internal static SqlEffectsPart Read(ReadOnlySpan<byte> part) =>
         part.Length <= HeaderBytes ? throw SqlEffects.Malformed("a part contains no pages")
-        : part is [SqlEffects.Version, (byte)PageChange.Delta or (byte)PageChange.Replacement, ..]
+        : part is [SqlEffects.Version, <= (byte)PageChange.Replacement, ..]
             ? new SqlEffectsPart { Change = (PageChange)part[1], Pages = part[HeaderBytes..] }
         : throw SqlEffects.Unknown(part[..HeaderBytes]);
 

@@ -152,7 +152,7 @@ internal sealed class EffectsWriter(PageStore store) : IDisposable
         }
 
         _isIncomplete = true;
-        if (_parts > 0 && change != _staged)
+        if (_staged != PageChange.None && change != _staged)
         {
             throw SqlEffects.Malformed($"a page change of kind {change} follows parts of kind {_staged}");
         }

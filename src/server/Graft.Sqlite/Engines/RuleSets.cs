@@ -246,6 +246,7 @@ internal static class RuleSets
         ComparesRequests = true,
         ChecksAllValueTypes = true,
         HasDryRuns = true,
+        HasCommitHandles = true,
     };
 
     /// <summary>

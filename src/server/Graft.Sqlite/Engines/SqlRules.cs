@@ -483,6 +483,12 @@ internal sealed record SqlRules
     /// <summary>A request can be a dry run. Earlier sets refuse such a request as malformed.</summary>
     public bool HasDryRuns { get; init; }
 
+    /// <summary>
+    /// The parts of effects can contain a large commit (<see cref="CommitHandle"/>). Under earlier sets, the commit is
+    /// sent in parts that are stored in the database, and is always replayed.
+    /// </summary>
+    public bool HasCommitHandles { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

@@ -13,8 +13,10 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
 
     private readonly DeltaEncoder _encoder = new(FixedSettings.PageSize);
 
-    // The execution whose parts are being read.
+    // The execution whose parts are being read: first the rest of its commit, if any, and then those of its delta.
     private ExecutionId _id;
+    private ReadOnlyMemory<byte> _commit;
+    private bool _hasDeltaParts;
 
     public long BytesMax { get; private set; }
 
@@ -30,9 +32,21 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
     }
 
     /// <summary>Ends an execution. If the effects have parts, the layer is sealed after the last part.</summary>
+    /// <param name="id">The execution.</param>
+    /// <param name="result">The command's result.</param>
+    /// <param name="traits">What the changes affect.</param>
+    /// <param name="uuidSeed">The seed of the UUIDs that the command generated, if any.</param>
+    /// <param name="commit">The command, if the entry contains only its <see cref="CommitHandle"/>.</param>
     /// <exception cref="DeltaException">The delta doesn't reproduce the pages.</exception>
-    internal Execution Write(ExecutionId id, byte[] result, EffectsTraits traits, UInt128? uuidSeed = null)
+    internal Execution Write(
+        ExecutionId id,
+        byte[] result,
+        EffectsTraits traits,
+        UInt128? uuidSeed = null,
+        ReadOnlyMemory<byte> commit = default
+    )
     {
+        _commit = commit;
         byte[] buffer = NetworkBuffers.Pool.Rent(partBytesMax);
         try
         {
@@ -56,16 +70,17 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
             (start, traits) = (start + UuidSeed.Bytes, traits | EffectsTraits.HasUuidSeed);
         }
 
-        bool hasParts = !_encoder.TryEncode(overlay, buffer[start..], out int length);
-        bool isEmpty = !hasParts && _encoder.IsEmpty;
+        _hasDeltaParts = !_encoder.TryEncode(overlay, buffer[start..], out int length);
+        bool isEmpty = !_hasDeltaParts && _encoder.IsEmpty;
+        bool hasParts = _hasDeltaParts || !_commit.IsEmpty;
         if (hasParts)
         {
-            length = _encoder.BeginParts(overlay, buffer[start..]);
+            length = _hasDeltaParts ? _encoder.BeginParts(overlay, buffer[start..]) : length;
             int pieceBytesMax = partBytesMax - SqlEffectsPart.HeaderBytes;
-            long pieces = _encoder.BytesMax(pieceBytesMax);
+            long pieces = _commit.Length + (_hasDeltaParts ? _encoder.BytesMax(pieceBytesMax) : 0);
 
-            // Every part but the last is more than half full.
-            (_id, BytesMax) = (id, pieces + ((2 + (2 * pieces / pieceBytesMax)) * SqlEffectsPart.HeaderBytes));
+            // Every part but the last of the commit and of the delta is more than half full.
+            (_id, BytesMax) = (id, pieces + ((3 + (2 * pieces / pieceBytesMax)) * SqlEffectsPart.HeaderBytes));
         }
 
         SqlEffects.WriteHeader(
@@ -97,7 +112,19 @@ internal sealed class DeltaWriter(SpeculativePages pages, int partBytesMax) : IE
 
     public int Read(Span<byte> part)
     {
-        int length = _encoder.ReadPart(part[SqlEffectsPart.HeaderBytes..]);
+        Span<byte> piece = part[SqlEffectsPart.HeaderBytes..];
+        if (!_commit.IsEmpty)
+        {
+            int count = Math.Min(piece.Length, _commit.Length);
+            _commit.Span[..count].CopyTo(piece);
+
+            // An empty slice would keep the whole commit in memory.
+            _commit = count < _commit.Length ? _commit[count..] : default;
+            SqlEffectsPart.WriteHeader(part, PageChange.None);
+            return SqlEffectsPart.HeaderBytes + count;
+        }
+
+        int length = _hasDeltaParts ? _encoder.ReadPart(piece) : 0;
         if (length == 0)
         {
             pages.Seal(_id);

@@ -47,6 +47,9 @@ internal sealed class ExecutorHost
     /// <summary>Collects large uploaded databases. If null, their chunks are stored in the database.</summary>
     internal UploadSpool? Spool { get; init; }
 
+    /// <summary>The commits that the handles in the leader's queue stand for.</summary>
+    internal HeldCommits HeldCommits { get; init; } = new();
+
     /// <summary>The budget that executions are charged to; null if there is none.</summary>
     internal SqliteMemory? Memory { get; init; }
 

@@ -52,7 +52,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
     protected override void Prepare(ReadOnlyMemory<byte> command)
     {
         _pages.Refresh();
-        if (_hosted?.IsCommittedBy(command) == false)
+        if (_hosted?.IsCommittedBy(FindHeld(command) ?? command) == false)
         {
             RollBackHosted();
         }
@@ -193,8 +193,25 @@ internal sealed partial class OverlayExecutor : SqlExecutor
                 or SqlCommandKind.Offer
                 or SqlCommandKind.Renew;
 
+    private ReadOnlyMemory<byte>? FindHeld(ReadOnlyMemory<byte> command)
+    {
+        if (!Rules.HasCommitHandles || !CommitHandle.IsHandle(command))
+        {
+            return null;
+        }
+
+        // The write was forwarded after a change of leader, or its caller has stopped waiting.
+        return Host.HeldCommits.Find(command.Span)
+            ?? throw new RejectedException(
+                RejectReason.TooLarge,
+                "The commit is too large for one log entry, and the leader doesn't have it. Send it in parts."
+            );
+    }
+
     private Execution Run(ExecutionId id, ReadOnlyMemory<byte> command, SqlCommandKind kind, in AppliedAt at)
     {
+        ReadOnlyMemory<byte>? held = FindHeld(command);
+        command = held ?? command;
         ExecutorConnection connection = Connect();
         (WriterSession session, BatchTransaction batch) = (connection.Session, connection.Batch);
         connection.ThrowIfRetired();
@@ -281,7 +298,7 @@ internal sealed partial class OverlayExecutor : SqlExecutor
             CloseConnection();
         }
 
-        return _deltas.Write(id, result, traits, session.Functions.Uuids?.CommandSeed?.Value) with
+        return _deltas.Write(id, result, traits, session.Functions.Uuids?.CommandSeed?.Value, held ?? default) with
         {
             OmitsCommand = kind == SqlCommandKind.LoadPiece && IsBinaryChunk(command),
             EndsExecutor = batch.Replacement.Successor is not null || session.Connection.Extensions != Host.Extensions,

@@ -39,11 +39,15 @@ internal sealed class Reexecutor(
     // A copy of the entry, if its row changes were abandoned although the leader may have stored them.
     private AppliedEffects? _retry;
 
+    /// <summary>Receives the parts that precede an entry.</summary>
+    internal LoggedCommit Commit { get; } = new();
+
     /// <summary>Observes an entry whose effects are about to be applied.</summary>
     /// <returns>Whether the effects must be committed before the next entry.</returns>
     internal async ValueTask<bool> ObserveAsync(AppliedEffects applied)
     {
         (ExecutionId previous, _lastApplied, _at) = (_lastApplied, applied.Id, applied.At);
+        applied = applied with { Command = Commit.Expand(applied.Command) };
         if (!observer.Observes(_at.Index))
         {
             return false;

@@ -58,6 +58,9 @@ internal sealed class TestedExecutingMachine(
 
     public QueryUse UseOf(ReadOnlyMemory<byte> query) => Locking.UseOf(query);
 
+    // The simulator's commands fit in one entry.
+    public HeldCommand? Hold(ReadOnlyMemory<byte> command) => null;
+
     public ValueTask<ExpandedCommit>? Expand(ReadOnlyMemory<byte> command)
     {
         ReadOnlyMemory<byte> reference = Subject.CommandIn(command);

@@ -34,4 +34,32 @@ public sealed class ArchiveUndoEffectsTests
         Assert.Equal("2 1", await server.ReadAsync("SELECT id FROM vector_top_k('near', vector32('[0,1]'), 2)"));
         Assert.Contains("3 tables", verified.Out, StringComparison.Ordinal);
     }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_commit_that_exceeds_a_log_entry_is_found_and_undone()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync("CREATE TABLE t(id INTEGER PRIMARY KEY, a); INSERT INTO t VALUES (1, 'right')");
+        await using SqlTransaction transaction = await server.Server.Database.BeginAsync(cancellation: token);
+        var padding = new SqlStatement("SELECT length(?)", [new(null, SqlValue.FromBlob(new byte[1 << 20]))]);
+        await transaction.ExecuteAsync(new SqlRequest([padding, new("UPDATE t SET a = 'wrong'")]), token);
+        ulong mistake = (await transaction.CommitAsync(default, token)).Value;
+        await server.SealAsync();
+
+        TestTerminal found = await new TestTerminal().ExpectAsync(
+            0,
+            "archive",
+            "find",
+            server.Archive,
+            "'wrong'",
+            "--json"
+        );
+        string[] undo = ["archive", "undo", server.Archive, $"{mistake}", "--yes", "-c", server.Peer];
+        await new TestTerminal().ExpectAsync(0, undo);
+
+        Assert.Matches($"\"index\": ?{mistake}\\b", found.Out);
+        Assert.Equal("right", await server.ReadAsync("SELECT a FROM t"));
+    }
 }
