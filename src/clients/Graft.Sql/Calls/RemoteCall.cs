@@ -1,3 +1,5 @@
+using Graft.Network;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -16,6 +18,12 @@ internal readonly record struct RemoteCall(
     ReadOnlyMemory<byte> Body
 )
 {
+    /// <summary>The size of a piece of statements or of a commit. With its headers, it fits a pooled buffer.</summary>
+    internal const int PieceBytes = (1 << 20) - 1024;
+
+    /// <summary>The maximum size of a body. The rest of a native call is left for the headers.</summary>
+    internal const int BodyBytesMax = WireLimits.CallBodyBytesMax - 1024;
+
     private const byte ReadOnly = 1;
     private const byte ForeignKeysOff = 2;
     private const byte TakesWriteLock = 4;
@@ -24,6 +32,7 @@ internal readonly record struct RemoteCall(
     private const byte OnlyRead = 2;
     private const byte RolledBack = 3;
     private const byte Referable = 4;
+    private const byte Cut = 5;
     private const int LockOutcomeShift = 4;
 
     // The query's version and kind, and the call's kind, node and id.
@@ -62,7 +71,7 @@ internal readonly record struct RemoteCall(
             reader.ReadBlob("the length of a call body")
         );
         reader.ExpectEnd();
-        return kind is >= RemoteCallKind.Begin and <= RemoteCallKind.Forget
+        return kind is >= RemoteCallKind.Begin and <= RemoteCallKind.Piece
             ? call
             : throw new SqlFormatException(
                 $"Expected a transaction call of a known kind, found kind {(byte)kind}.",
@@ -144,6 +153,36 @@ internal readonly record struct RemoteCall(
     /// <summary>Encodes the response to <see cref="RemoteCallKind.Prepare"/>.</summary>
     internal static byte[] EncodePrepared(ReadOnlySpan<byte> command, LockOutcome outcome) =>
         [(byte)((int)outcome << LockOutcomeShift), .. command];
+
+    /// <summary>Encodes the body of <see cref="RemoteCallKind.Prepare"/>. Release 0.6.0 ignores it.</summary>
+    internal static byte[] EncodeOffset(int offset)
+    {
+        using var writer = new SqlByteWriter();
+        writer.WriteNumber(offset);
+        return writer.Written.ToArray();
+    }
+
+    /// <summary>
+    /// Cuts the result of <see cref="EncodePrepared"/> to the piece that this call requests, which then follows the
+    /// size of the command. A response that fits in one piece stays as it is.
+    /// </summary>
+    /// <exception cref="SqlFormatException">The offset is outside the command.</exception>
+    internal ReadOnlyMemory<byte> CutPrepared(ReadOnlyMemory<byte> prepared)
+    {
+        if (Body.IsEmpty || prepared.Length <= PieceBytes || prepared.Span[0] == Refused)
+        {
+            return prepared;
+        }
+
+        ReadOnlySpan<byte> command = prepared.Span[1..];
+        int offset = (int)new SqlByteReader(Body).ReadNumber("an offset in a commit", 0, command.Length - 1);
+        ReadOnlySpan<byte> piece = command.Slice(offset, Math.Min(PieceBytes, command.Length - offset));
+        return (byte[])[(byte)(prepared.Span[0] | Cut), .. EncodeOffset(command.Length), .. piece];
+    }
+
+    /// <summary>Whether a response is a result of <see cref="CutPrepared"/> with only a piece.</summary>
+    internal static bool IsCut(ReadOnlyMemory<byte> answer) =>
+        answer.Span is [var status, ..] && status % (1 << LockOutcomeShift) == Cut;
 
     /// <summary>Reads the outcome from the result of <see cref="EncodePrepared"/>.</summary>
     internal static LockOutcome LockOutcomeOf(ReadOnlyMemory<byte> answer) =>

@@ -11,7 +11,10 @@ internal enum RemoteCallKind : byte
     /// <summary>Runs statements. The body is a <see cref="SqlCommandKind.Statements"/> command.</summary>
     Execute = 2,
 
-    /// <summary>Requests the commit command, which the client then submits as an ordinary write.</summary>
+    /// <summary>
+    /// Requests the commit command, which the client then submits as an ordinary write. The body contains the offset of
+    /// the piece to return, or is empty to request the whole command. The calls for all pieces have the same number.
+    /// </summary>
     Prepare = 3,
 
     /// <summary>Ends the transaction. The body contains the outcome: rolled back or committed.</summary>
@@ -31,4 +34,10 @@ internal enum RemoteCallKind : byte
 
     /// <summary>Discards the rest of a result.</summary>
     Forget = 8,
+
+    /// <summary>
+    /// Sends the next piece of statements that exceed the call size limit. The body of the next <see cref="Execute"/>
+    /// or <see cref="Stream"/> is their last piece.
+    /// </summary>
+    Piece = 9,
 }

@@ -18,6 +18,7 @@ internal sealed class RemoteTransaction : ITransactionHost
     private long _number;
     private bool _hasOnlyRead;
     private bool _isReferable;
+    private bool _isCut;
     private LockOutcome _lockOutcome;
 
     private RemoteTransaction(
@@ -103,7 +104,16 @@ internal sealed class RemoteTransaction : ITransactionHost
     private async ValueTask<IAsyncEnumerable<SqlAnswer>> BeginStreamAsync(
         byte[] statements,
         CancellationToken cancellation
-    ) => ReadAsync(await BeginAsync(statements, cancellation));
+    )
+    {
+        if (statements.Length <= RemoteCall.BodyBytesMax)
+        {
+            return ReadAsync(await BeginAsync(statements, cancellation));
+        }
+
+        await BeginAsync(default, cancellation);
+        return ReadAsync(await CallAsync(RemoteCallKind.Stream, statements, cancellation));
+    }
 
     private IAsyncEnumerable<SqlAnswer> ReadAsync(ReadOnlyMemory<byte> firstPart)
     {
@@ -171,8 +181,7 @@ internal sealed class RemoteTransaction : ITransactionHost
             return index;
         }
 
-        ReadOnlyMemory<byte> command =
-            HasBegun || !IsOpen ? await CallAsync(RemoteCallKind.Prepare, default, cancellation) : default;
+        ReadOnlyMemory<byte> command = HasBegun || !IsOpen ? await FetchCommandAsync(cancellation) : default;
         IsOpen = false;
         if (command.IsEmpty)
         {
@@ -209,6 +218,33 @@ internal sealed class RemoteTransaction : ITransactionHost
         return failure is null ? written.Index : throw TransactionRefusedException.Of(_lockOutcome.Explain(failure));
     }
 
+    private async ValueTask<ReadOnlyMemory<byte>> FetchCommandAsync(CancellationToken cancellation)
+    {
+        byte[]? command = null;
+        int offset = 0;
+        do
+        {
+            // The node prepares the commit once for each number.
+            _number -= command is null ? 0 : 1;
+            ReadOnlyMemory<byte> answer = await CallAsync(
+                RemoteCallKind.Prepare,
+                RemoteCall.EncodeOffset(offset),
+                cancellation
+            );
+            if (!_isCut)
+            {
+                return answer;
+            }
+
+            var reader = new SqlByteReader(answer);
+            int size = (int)reader.ReadNumber("the size of a commit", 1, CommandParts.BytesMax);
+            reader.Rest.CopyTo((command ??= new byte[size]).AsMemory(offset));
+            offset += reader.Rest.Length;
+        } while (offset < command.Length);
+
+        return command;
+    }
+
     // Returns null if the reference had no effect. The transaction is then still open.
     private async ValueTask<LogIndex?> CommitByReferenceAsync(CancellationToken cancellation)
     {
@@ -223,7 +259,7 @@ internal sealed class RemoteTransaction : ITransactionHost
         }
         catch (RejectedException exception) when (exception.Reason == RejectReason.TooLarge)
         {
-            // The command must be sent in parts.
+            // A node of release 0.6.0 reports in this way that the command must be sent in parts.
         }
         catch (Exception exception) when (exception is GraftException or OperationCanceledException)
         {
@@ -309,6 +345,7 @@ internal sealed class RemoteTransaction : ITransactionHost
     private void ReadStatus(ReadOnlyMemory<byte> response)
     {
         (_hasOnlyRead, _isReferable) = (RemoteCall.HasOnlyRead(response), RemoteCall.IsReferable(response));
+        _isCut = RemoteCall.IsCut(response);
         if (RemoteCall.IsRolledBack(response))
         {
             IsOpen = false;
@@ -342,6 +379,31 @@ internal sealed class RemoteTransaction : ITransactionHost
         }
     }
 
+    private async ValueTask<T> CallInPiecesAsync<T>(
+        RemoteCallKind kind,
+        ReadOnlyMemory<byte> rest,
+        Func<RemoteTransaction, ReadOnlyMemory<byte>, T> decode,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            for (; rest.Length > RemoteCall.PieceBytes; rest = rest[RemoteCall.PieceBytes..])
+            {
+                await CallAsync(RemoteCallKind.Piece, rest[..RemoteCall.PieceBytes], cancellation);
+            }
+
+            return await CallAsync(kind, rest, decode, cancellation);
+        }
+        catch (Exception exception)
+            when (IsOpen && (rest.Length > RemoteCall.PieceBytes || exception is not TransactionRefusedException))
+        {
+            // The node may still have the pieces, and would join them with the next statements.
+            Abort("a large statement may have been only partly sent");
+            throw;
+        }
+    }
+
     private ValueTask<ReadOnlyMemory<byte>> CallAsync(
         RemoteCallKind kind,
         ReadOnlyMemory<byte> body,
@@ -358,6 +420,11 @@ internal sealed class RemoteTransaction : ITransactionHost
         if (!IsOpen)
         {
             throw TransactionRefusedException.Of(WhyBroken ?? TransactionRefusedException.Ended);
+        }
+
+        if (body.Length > RemoteCall.BodyBytesMax)
+        {
+            return await CallInPiecesAsync(kind, body, decode, cancellation);
         }
 
         // Assume a write until the response arrives: the statement keeps running even if the caller cancels the wait.

@@ -32,7 +32,7 @@ internal static class SqlParts
         {
             throw new RejectedException(
                 RejectReason.TooLarge,
-                $"The request is too large: {command.Length} bytes, but the limit is {CommandBytesMax} bytes. "
+                $"The request is too large: {command.Length} bytes, but the limit is 64 MiB. "
                     + "Split it into smaller requests."
             );
         }

@@ -24,9 +24,6 @@ internal sealed class OpenTransaction(
     // Longer SQL texts contain inline values, and are not kept for conflict reports.
     private const int KeptTextBytes = 4096;
 
-    // A larger commit may have to be sent in parts, and gains little from saving a call.
-    private const int ReferableBytesMax = 256 << 10;
-
     private static readonly TimeSpan InterruptPause = TimeSpan.FromMilliseconds(20);
 
     // Waits extend the lifetime by at most this much, because a transaction older than 15 minutes can't commit.
@@ -44,6 +41,9 @@ internal sealed class OpenTransaction(
     private long _bytes;
     private int _users = 1;
     private TrackedWork? _work;
+
+    // The pieces of the next call that have arrived.
+    private ReadOnlyMemory<byte>[] _pieces = [];
 
     // A queue that has never held a chunk has nothing to dispose, and serves the next call.
     private ResultChunks? _unusedChunks;
@@ -83,8 +83,7 @@ internal sealed class OpenTransaction(
     internal TransactionRunner Runner => field ??= new TransactionRunner(manager, this, writeLock);
 
     /// <summary>Whether the client should commit with a <see cref="CommitReference"/>.</summary>
-    internal bool IsReferable =>
-        Runner.Last is { HasWritten: true, CommandBytes: <= ReferableBytesMax } && manager.OffersReferences;
+    internal bool IsReferable => Runner.Last.HasWritten && manager.OffersReferences;
 
     internal LockOutcome LockOutcome =>
         WriteLock?.State switch
@@ -188,6 +187,56 @@ internal sealed class OpenTransaction(
     {
         EndUse();
         _callLock.Release();
+    }
+
+    /// <summary>Restarts the idle time, because the client is fetching the commit. Thread-safe.</summary>
+    internal void Touch()
+    {
+        Volatile.Write(ref _lastUsed, time.GetTimestamp());
+        writeLock?.Touch();
+    }
+
+    /// <summary>Keeps a piece of the next call, which counts toward the transaction's limits.</summary>
+    /// <exception cref="SqlFormatException">The piece has the wrong size. The transaction stays open.</exception>
+    /// <exception cref="TransactionRefusedException">The transaction has ended.</exception>
+    internal async ValueTask AddPieceAsync(ReadOnlyMemory<byte> piece)
+    {
+        if (piece.Length != RemoteCall.PieceBytes)
+        {
+            throw new SqlFormatException($"Expected a piece of {RemoteCall.PieceBytes} bytes, found {piece.Length}.");
+        }
+
+        await SerializeAsync(AddAsync, CancellationToken.None);
+
+        async ValueTask<bool> AddAsync()
+        {
+            _pieces = [.. _pieces, piece];
+            long bytes = Runner.Last.CommandBytes + ((long)_pieces.Length * piece.Length);
+            if (manager.ReserveCallMemory(bytes, ref _bytes, Options.Asker) is not { } reason)
+            {
+                return true;
+            }
+
+            await CloseAsync(reason);
+            throw TransactionRefusedException.Of(reason);
+        }
+    }
+
+    /// <summary>Returns the statements that end with a piece, and forgets their earlier pieces.</summary>
+    internal ReadOnlyMemory<byte> JoinPieces(ReadOnlyMemory<byte> last)
+    {
+        if (Interlocked.Exchange(ref _pieces, []) is not { Length: > 0 } pieces)
+        {
+            return last;
+        }
+
+        byte[] whole = HeapLimit.Allocate((pieces.Length * RemoteCall.PieceBytes) + last.Length);
+        for (int i = 0; i <= pieces.Length; i++)
+        {
+            (i < pieces.Length ? pieces[i] : last).CopyTo(whole.AsMemory(i * RemoteCall.PieceBytes));
+        }
+
+        return whole;
     }
 
     /// <summary>Runs a call whose result has no size limit.</summary>
@@ -533,6 +582,7 @@ internal sealed class OpenTransaction(
 
         reason = _work?.End() ?? reason;
         Volatile.Write(ref _endReason, reason);
+        _pieces = [];
         manager.Writers.Remove(Id);
         manager.Forget(ref _bytes, Options.Asker);
         await Runner.CloseAsync(isCommitting);

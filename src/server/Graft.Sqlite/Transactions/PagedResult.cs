@@ -6,8 +6,8 @@ namespace Graft.Sqlite;
 /// <param name="user">The account whose permissions applied.</param>
 internal sealed class PagedResult(StreamingResult result, QueryPrincipal asker, string? user) : IAsyncDisposable
 {
-    // Sending a part makes several copies that no budget counts. With its headers, it fits a pooled buffer of 1 MiB.
-    internal const int PartBytesMax = (1 << 20) - 1024;
+    // Sending a part makes several copies that no budget counts.
+    internal const int PartBytesMax = RemoteCall.PieceBytes;
 
     private readonly Lock _gate = new();
     private ReadOnlyMemory<byte> _rest;

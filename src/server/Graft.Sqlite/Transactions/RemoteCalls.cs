@@ -136,7 +136,13 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
             await using CancellationTokenRegistration watch = transaction.WatchClient(cancellation);
             ReadOnlyMemory<byte> response = await running;
             context.RecordOpenSnapshot(transaction.BeganAt);
-            return response;
+            if (call.Kind != RemoteCallKind.Prepare)
+            {
+                return response;
+            }
+
+            transaction.Touch();
+            return call.CutPrepared(response);
         }
         catch (TransactionRefusedException exception)
         {
@@ -162,6 +168,7 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                     QueryUse.TakesLock,
                 RemoteCallKind.Execute
                 or RemoteCallKind.Stream
+                or RemoteCallKind.Piece
                 or RemoteCallKind.Prepare
                 or RemoteCallKind.End when manager.Find(call.Id) is not null => QueryUse.InTransaction,
                 _ => QueryUse.Reads,
@@ -306,7 +313,10 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
         switch (call.Kind)
         {
             case RemoteCallKind.Execute:
-                (byte[] statements, TimeSpan timeLimit) = SqlCommandCodec.ToCall(call.Body, AnswerBytesMax);
+                (byte[] statements, TimeSpan timeLimit) = SqlCommandCodec.ToCall(
+                    transaction.JoinPieces(call.Body),
+                    AnswerBytesMax
+                );
                 ReadOnlyMemory<byte> answer = await transaction.CallAsync(
                     statements,
                     timeLimit,
@@ -314,14 +324,18 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                 );
                 return EncodeResult(answer.Span, transaction);
             case RemoteCallKind.Stream:
+                ReadOnlyMemory<byte> body = transaction.JoinPieces(call.Body);
                 if (results.WhyNot(asker) is { } limitError)
                 {
                     return RemoteCall.EncodeRefusal(limitError, isOpen: true);
                 }
 
-                (statements, timeLimit) = SqlCommandCodec.ToCall(call.Body, int.MaxValue);
+                (statements, timeLimit) = SqlCommandCodec.ToCall(body, int.MaxValue);
                 EncodedRead read = await transaction.RunAsync(statements, timeLimit, CancellationToken.None);
                 return EncodeResult((await EncodeFirstPartAsync(read, transaction, asker)).Span, transaction);
+            case RemoteCallKind.Piece:
+                await transaction.AddPieceAsync(call.Body);
+                return RemoteCall.EncodeAnswer([]);
             case RemoteCallKind.Prepare:
                 return await PrepareAsync(transaction);
             default:

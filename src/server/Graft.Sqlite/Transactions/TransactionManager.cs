@@ -49,6 +49,15 @@ internal sealed class TransactionManager(
 
     private const int ForkBytes = 512 << 10;
 
+    // Leaves room in the commit for the transaction's settings, and for the names of its sender and account.
+    private const int CallBytesMax = SqlParts.CommandBytesMax - 1024;
+
+    // This error is never logged, so its wording doesn't depend on the rule set.
+    private const string TooLarge =
+        "the transaction exceeds the limit of 64 MiB for its statements and parameters, and was rolled back; commit "
+        + "more often. If a library manages the transaction, give it fewer rows at a time: in pandas, call to_sql once "
+        + "for each slice of the DataFrame with if_exists=\"append\", because chunksize still uses one transaction";
+
     // If the wall clock moves this far relative to the monotonic clock, assume that the wall clock was adjusted.
     private static readonly TimeSpan ClockSetMin = TimeSpan.FromSeconds(10);
 
@@ -242,12 +251,7 @@ internal sealed class TransactionManager(
         reserved = bytes;
 
         // The commit needs another copy of the calls.
-        return bytes > SqlParts.CommandBytesMax
-                ? new SqlFailure(
-                    SqlFailure.OfRequest,
-                    ResultCode.TooBig,
-                    "the transaction exceeds the maximum request size; commit more often"
-                )
+        return bytes > CallBytesMax ? new SqlFailure(SqlFailure.OfRequest, ResultCode.TooBig, TooLarge)
             : reason is not null ? new SqlFailure(SqlFailure.OfRequest, ResultCode.Busy, reason)
             : hasGrown && HeapLimit.OfProcess?.HasRoomFor(bytes) == false ? MemoryErrors.Transaction
             : null;
