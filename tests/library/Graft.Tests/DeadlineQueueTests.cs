@@ -50,6 +50,47 @@ public sealed class DeadlineQueueTests
             Assert.Single(never.Woken);
         });
 
+    [Fact]
+    public void The_timer_s_delay_excludes_the_wait_for_a_deadline_and_the_age_of_an_overdue_one()
+    {
+        var time = new ManualTimerClock();
+        List<double> delays = [];
+        using var queue = new DeadlineQueue(new NodeClock(time))
+        {
+            Fired = delay => delays.Add(delay.TotalMilliseconds),
+        };
+
+        _ = new Waiter(queue, queue.Now + TimeSpan.FromSeconds(10));
+        time.FireAfter(TimeSpan.FromMilliseconds(10_701));
+        _ = new Waiter(queue, new Instant(0));
+        time.FireAfter(TimeSpan.FromMilliseconds(3));
+
+        // The timer is set 1 ms after the deadline.
+        Assert.Equal([700, 3], delays);
+    }
+
+    private sealed class ManualTimerClock : TimeProvider
+    {
+        private Action? _fire;
+        private long _ticks;
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => _ticks;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            _fire = () => callback(state);
+            return new VirtualTime().CreateTimer(callback, state, dueTime, period);
+        }
+
+        internal void FireAfter(TimeSpan time)
+        {
+            _ticks += time.Ticks;
+            _fire!();
+        }
+    }
+
     private sealed class Waiter : IDeadline
     {
         private readonly DeadlineQueue _queue;

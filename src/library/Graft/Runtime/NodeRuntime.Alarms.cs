@@ -27,6 +27,12 @@ internal sealed partial class NodeRuntime
         }
     }
 
+    private void ReportPause(TimeSpan pause, TimeSpan collecting)
+    {
+        Meters.PauseDuration.RecordSafely(pause.TotalSeconds);
+        Events?.Paused(pause, collecting);
+    }
+
     // Post the callback as a separate work item, because application code must never run inside a group's actor.
     private void Alarm(GroupAlarm alarm, Exception? exception = null)
     {

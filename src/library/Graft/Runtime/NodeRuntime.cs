@@ -294,7 +294,14 @@ internal sealed partial class NodeRuntime : INodeFailure
             Watch = Flushes,
             Tell = NotifyDurable,
         };
-        var deadlines = new DeadlineQueue(Clock);
+        var deadlines = new DeadlineQueue(Clock)
+        {
+            // A test's clock may jump, and the garbage collector's times would make a simulation nondeterministic.
+            Fired =
+                Scheduler.IsSimulated || Clock.Time is not SuspendAwareTime
+                    ? null
+                    : new PauseDetector(GC.GetTotalPauseDuration, ReportPause).OnTimer,
+        };
         (Func<TimeSpan>, TimeProvider)? pace = _seams is { Context: not null, FlushTime: { } time }
             ? (time, _seams.Time)
             : null;

@@ -23,6 +23,7 @@ internal sealed class DeadlineQueue : IDisposable
     private readonly PriorityQueue<IDeadline, (Instant At, long Order)> _queue = new();
     private long _order;
     private Instant _timerAt = Instant.Never;
+    private Instant _firesAt = Instant.Never;
     private bool _isDisposed;
 
     internal DeadlineQueue(NodeClock clock)
@@ -32,6 +33,9 @@ internal sealed class DeadlineQueue : IDisposable
     }
 
     internal NodeClock Clock { get; }
+
+    /// <summary>Called whenever the timer fires, with its delay. Must not block.</summary>
+    internal Action<TimeSpan>? Fired { get; init; }
 
     internal Instant Now => Clock.Now;
 
@@ -66,7 +70,13 @@ internal sealed class DeadlineQueue : IDisposable
 
     private void OnTimer()
     {
-        Instant until = Clock.Now;
+        Instant until;
+        TimeSpan delay;
+        lock (_gate)
+        {
+            until = Clock.Now;
+            delay = until > _firesAt ? until - _firesAt : TimeSpan.Zero;
+        }
 
         // Call outside the lock, so that a slow callback doesn't block others from setting deadlines.
         using (InlineWork.Gather())
@@ -79,6 +89,8 @@ internal sealed class DeadlineQueue : IDisposable
             // The turns of the due groups run in batches, so that their messages share frames.
             InlineWork.PassOnShort();
         }
+
+        Fired?.Invoke(delay);
     }
 
     // Returns the next waiter that is due. If none is due, arms the timer and returns null.
@@ -129,13 +141,15 @@ internal sealed class DeadlineQueue : IDisposable
         }
 
         _timerAt = at;
-        TimeSpan wait = at - Clock.Now + Slack;
+        Instant now = Clock.Now;
+        TimeSpan wait = at - now + Slack;
 
         // Timers accept at most 49 days. If the timer fires before anything is due, TakeDue rearms the timer.
         wait =
             wait < TimeSpan.Zero ? TimeSpan.Zero
             : wait > WaitMax ? WaitMax
             : wait;
+        _firesAt = now + wait;
         _timer.Change(wait, Timeout.InfiniteTimeSpan);
     }
 }

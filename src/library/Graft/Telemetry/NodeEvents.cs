@@ -77,6 +77,10 @@ internal sealed partial class NodeEvents : Actor
     internal void Leaderless(GroupId group, Term term, TimeSpan silence) =>
         Write(logger => Log.Leaderless(logger, _node, group, term, (long)silence.TotalMilliseconds));
 
+    // Not rate-limited: a suppressed pause could be the one that explains an election, and pauses can't overlap.
+    internal void Paused(TimeSpan pause, TimeSpan collecting) =>
+        Write(logger => Log.Paused(logger, _node, (long)pause.TotalMilliseconds, (long)collecting.TotalMilliseconds));
+
     internal void Members(GroupId group, LogIndex index, Membership members) =>
         Write(logger => Log.Members(logger, _node, group, members, index));
 
@@ -538,6 +542,13 @@ internal sealed partial class NodeEvents : Actor
 
         [LoggerMessage(1221, LogLevel.Information, "{Node} became a candidate for {Group} in {Term}.")]
         internal static partial void Stands(ILogger logger, NodeId node, GroupId group, Term term);
+
+        [LoggerMessage(
+            1224,
+            LogLevel.Information,
+            "{Node} was paused for at least {Milliseconds} ms, including {Collecting} ms of garbage collection."
+        )]
+        internal static partial void Paused(ILogger logger, NodeId node, long milliseconds, long collecting);
 
         [LoggerMessage(1222, LogLevel.Error, "{Message}")]
         internal static partial void CommandRefused(ILogger logger, string message);

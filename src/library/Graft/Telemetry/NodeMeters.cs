@@ -122,6 +122,7 @@ internal sealed class NodeMeters : IDisposable
             tags: null,
             Count
         );
+        PauseDuration = Durations("graft.pause.duration", "Length of each pause of the process of 200 ms or more.");
         Elections = _meter.CreateCounter<long>(
             "graft.elections",
             "{election}",
@@ -169,6 +170,8 @@ internal sealed class NodeMeters : IDisposable
     internal Histogram<long> FlushWrites { get; }
 
     internal Histogram<long> FlushEntries { get; }
+
+    internal Histogram<double> PauseDuration { get; }
 
     internal Counter<long> Elections { get; }
 
