@@ -8,7 +8,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._frames import RESULT_LOST, Frame
-from ._rows import Description, RowReader, plain_reader
+from ._rows import Description, RowReader, join_rows, plain_reader
 from ._spool import Spool
 from ._statement import parse
 from ._values import Value, bind
@@ -76,13 +76,9 @@ class Cursor:
             else:
                 self.rowcount = response.changes
         if columns := response.columns:
-            detect_types = self.connection._detect_types
-            reader = self._reader = RowReader(columns, detect_types) if detect_types else plain_reader(columns)
+            reader = self._open_result(columns, response.spool)
             if response.spool is None:
                 self._rows, self._needs_conversion = reader.decode(response)
-            else:
-                self._spool, self._next_frame = response.spool, 0
-            self.description = reader.description
         return self
 
     def executemany(self: _Cursor, sql: str, parameters: Iterable[Any], /) -> _Cursor:
@@ -90,19 +86,7 @@ class Cursor:
 
         If a batch fails, the exception's list `unexecuted` contains the items that were read, but didn't run.
         """
-        executor = self._check()
-        self.description, self.rowcount, self._rows, self._spool = None, -1, _NO_ROWS, None
-        try:
-            self._is_busy = True
-            statement = parse(sql)
-            if not statement.writes:
-                raise sqlite3.ProgrammingError("executemany() can only execute DML statements.")
-            changes = executor.execute_many(statement, parameters)
-        finally:
-            self._is_busy = False
-
-        if statement.is_dml:
-            self.rowcount = changes
+        self._execute_many(sql, parameters, None)
         return self
 
     def executescript(self: _Cursor, script: str, /) -> _Cursor:
@@ -162,6 +146,36 @@ class Cursor:
             finally:
                 self._is_busy = False
         return row if self.row_factory is None else reader.create(self.row_factory, self, row)
+
+    def _executemany_returning(self, sql: str, parameters: Iterable[Any]) -> None:
+        """Like `executemany`, but keeps the rows of RETURNING, in the order of the items. `sqlite3` discards them."""
+        responses: list[Frame] = []
+        self._execute_many(sql, parameters, responses)
+        if responses and (columns := responses[0].columns):
+            if any(response.columns != columns for response in responses):
+                raise sqlite3.DatabaseError("the write was applied, but a schema change altered its RETURNING columns")
+            self._open_result(columns, join_rows(responses))
+
+    def _execute_many(self, sql: str, parameters: Iterable[Any], responses: list[Frame] | None) -> None:
+        executor = self._check()
+        self.description, self.rowcount, self._rows, self._spool = None, -1, _NO_ROWS, None
+        try:
+            self._is_busy = True
+            statement = parse(sql)
+            if not statement.writes:
+                raise sqlite3.ProgrammingError("executemany() can only execute DML statements.")
+            changes = executor.execute_many(statement, parameters, responses)
+        finally:
+            self._is_busy = False
+
+        if statement.is_dml:
+            self.rowcount = changes
+
+    def _open_result(self, columns: bytes, spool: Spool | None) -> RowReader:
+        detect_types = self.connection._detect_types
+        reader = self._reader = RowReader(columns, detect_types) if detect_types else plain_reader(columns)
+        self.description, self._spool, self._next_frame, self._needs_conversion = reader.description, spool, 0, False
+        return reader
 
     def _load_frame(self) -> bool:
         """Decodes the next frame of a large result. Returns False at its end."""

@@ -49,6 +49,8 @@ _BATCH_BYTES = 1 << 20
 # The server counts the SQL once for each row.
 _BATCH_SQL_BYTES = 8 << 20
 
+_ROWS_LOST = "the write was applied, but its RETURNING rows were lost in a failover"
+
 _Method = TypeVar("_Method", bound=Callable[..., Any])
 
 
@@ -57,6 +59,8 @@ class _Batch:
     """The progress of one call of executemany."""
 
     statement: Statement
+    responses: list[Frame] | None
+    """Collects the responses, if the caller wants their rows."""
     rows: list[bytes] = field(default_factory=list)
     """The rows that haven't been sent yet."""
     unexecuted: list[Any] = field(default_factory=list)
@@ -73,6 +77,8 @@ class _Batch:
         del self.unexecuted[:rows]
         self.completed += rows
         self.changes = -1 if response.flags & RESULT_LOST or self.changes < 0 else self.changes + response.changes
+        if self.responses is not None:
+            self.responses.append(response)
 
 
 class _Turn:
@@ -171,12 +177,15 @@ class Executor:
                 raise wrong_count(expected, count) from None
             raise
         if response.flags & RESULT_LOST and statement.may_have_returning:
-            raise sqlite3.DatabaseError("the write was applied, but its RETURNING rows were lost in a failover")
+            raise sqlite3.DatabaseError(_ROWS_LOST)
         return response
 
-    def execute_many(self, statement: Statement, parameters: Iterable[Any]) -> int:
-        """Returns the number of changed rows. As in `sqlite3`, the rows before a failed one remain."""
-        batch, items = _Batch(statement), iter(parameters)
+    def execute_many(self, statement: Statement, parameters: Iterable[Any], responses: list[Frame] | None) -> int:
+        """Returns the number of changed rows. As in `sqlite3`, the rows before a failed one remain.
+
+        The responses, which contain the rows of RETURNING, are added to `responses` unless that is None.
+        """
+        batch, items = _Batch(statement, responses), iter(parameters)
         try:
             if statement.parameters is None:
                 self.describe(statement)
@@ -191,6 +200,8 @@ class Executor:
             raise
         if batch.is_first:
             self._begin(statement)
+        if responses and any(response.flags & RESULT_LOST for response in responses):
+            raise sqlite3.DatabaseError(_ROWS_LOST)
         return batch.changes
 
     @_exclusive

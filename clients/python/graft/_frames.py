@@ -19,6 +19,7 @@ RESENT: Final = 1
 LEASE: Final = 2
 FOREIGN_KEYS_OFF: Final = 8
 SEPARATE: Final = 16
+ACCEPTS_GROUPED: Final = 32
 
 # The values of a request's field `begin`.
 DEFERRED: Final = 1
@@ -35,6 +36,7 @@ LEADER: Final = 1
 IN_TRANSACTION: Final = 2
 MAY_HAVE_RUN: Final = 4
 RESULT_LOST: Final = 8
+GROUPED: Final = 16
 
 # The actions of an error.
 FAIL: Final = 1

@@ -7,8 +7,9 @@ from contextlib import closing
 from functools import lru_cache
 from typing import Any, TypeAlias
 
-from ._frames import Frame
-from ._values import Value, decode, read_varint
+from ._frames import GROUPED, Frame
+from ._spool import Spool
+from ._values import Value, decode, decode_grouped, read_varint
 
 Description: TypeAlias = tuple[tuple[str, None, None, None, None, None, None], ...]
 
@@ -34,6 +35,8 @@ class RowReader:
 
     def decode(self, frame: Frame) -> tuple[Iterator[tuple[Value, ...]], bool]:
         """Returns the rows of a frame, and whether they need `convert` even with the default text factory."""
+        if frame.flags & GROUPED:
+            return decode_grouped(frame.data, frame.body, frame.count, self._width), self._has_converters
         values, is_valid = decode(frame.data, frame.body, frame.count * self._width)
         return zip(*[iter(values)] * self._width), self._has_converters or not is_valid  # noqa: B905
 
@@ -70,10 +73,22 @@ def plain_reader(columns: bytes) -> RowReader:
 
 
 def read_column(response: Frame) -> list[Any]:
-    """Returns all values of a result that has one column."""
+    """Returns the values of `SPLIT` or `DESCRIBE`, which have one column and are never grouped."""
+    return [value for frame in _frames_of(response) for value in decode(frame.data, frame.body, frame.count)[0]]
+
+
+def join_rows(responses: list[Frame]) -> Spool:
+    """Returns the frames of several responses as one result."""
+    spool = Spool()
+    for response in responses:
+        for frame in _frames_of(response):
+            spool.add(frame.data)
+    return spool
+
+
+def _frames_of(response: Frame) -> list[Frame]:
     spool = response.spool
-    frames = [Frame(spool.read(index)) for index in range(len(spool))] if spool else [response]
-    return [value for frame in frames for value in decode(frame.data, frame.body, frame.count)[0]]
+    return [Frame(spool.read(index)) for index in range(len(spool))] if spool else [response]
 
 
 def _to_bytes(value: str | float | bytes | bytearray) -> bytes:

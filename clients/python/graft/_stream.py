@@ -26,6 +26,7 @@ from ._errors import (
     unknown_outcome,
 )
 from ._frames import (
+    ACCEPTS_GROUPED,
     DONE,
     EXECUTE,
     FAIL,
@@ -108,6 +109,7 @@ class Stream:
         """Identifies the connections that can use each other's sessions."""
         self._target = target
         self._flags = (LEASE if target.uses_lease else 0) | (0 if target.foreign_keys else FOREIGN_KEYS_OFF)
+        self._flags |= ACCEPTS_GROUPED
         self._lock_timeout_ms = _to_milliseconds(lock_timeout)
         self._query_timeout_ms = 0 if target.query_timeout is None else _to_milliseconds(target.query_timeout)
         self._state = b""

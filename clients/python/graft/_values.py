@@ -2,7 +2,9 @@
 
 import sqlite3
 import struct
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from io import BytesIO
+from itertools import islice, repeat
 from typing import Any, TypeAlias
 
 from ._signals import is_from_handler
@@ -89,6 +91,29 @@ def decode(data: bytes, at: int, count: int) -> tuple[list[Value], bool]:
             append(None)
             at += 1
     return values, is_valid
+
+
+def decode_grouped(data: bytes, at: int, rows: int, width: int) -> Iterator[tuple[Value, ...]]:
+    """Returns the rows of a body whose values are grouped by type. No Python code runs for each value."""
+    tags = data[at : at + rows * width]
+    at += len(tags)
+    numbers = []
+    for tag, code, size in (_INTEGER, "q", 8), (_REAL, "d", 8), (_BLOB, "I", 4):
+        count = tags.count(tag)
+        numbers.append(struct.unpack_from(f"<{count}{code}", data, at))
+        at += count * size
+    integers, reals, sizes = numbers
+    blobs = BytesIO(data)
+    blobs.seek(at)
+    texts = str(memoryview(data)[at + sum(sizes) :], "utf-8").split("\0")
+    by_tag: list[Iterator[Value]] = [repeat(None), iter(integers), iter(reals), iter(texts), map(blobs.read, sizes)]
+
+    # zip() advances its arguments from left to right.
+    first_row = tags[:width]
+    if tags == first_row * rows:
+        return islice(zip(*[by_tag[tag] for tag in first_row]), rows)  # noqa: B905
+    values: Iterator[Value] = map(next, map(by_tag.__getitem__, tags))
+    return zip(*[values] * width)  # noqa: B905
 
 
 def read_varint(data: bytes, at: int) -> tuple[int, int]:

@@ -3,8 +3,10 @@
 Its name remains "sqlite", so that Alembic, `sqlite_*` arguments and `with_variant(..., "sqlite")` apply to it.
 """
 
+import copy
 import re
 from collections.abc import Callable
+from types import MethodType
 from typing import Any
 from urllib.parse import quote, urlencode
 
@@ -13,6 +15,7 @@ from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
 
 import graft
 
+from ._catalog import Catalog
 from ._errors import CANTOPEN, code_of
 
 # The options of sqlite:// URLs. They are arguments of connect().
@@ -28,6 +31,13 @@ _ARGUMENTS: dict[str, Callable[[str], object]] = {
 class GraftDialect(SQLiteDialect_pysqlite):
     driver = "graft"
     supports_statement_cache = True
+
+    # The node runs an INSERT for each row of a batch, and returns the rows of RETURNING in that order. One INSERT with
+    # many rows wouldn't do: SQLite returns them in no defined order (https://sqlite.org/lang_returning.html), and
+    # sorting them by key fails for a key that a default or a trigger determines.
+    use_insertmanyvalues = False
+    insert_executemany_returning = True
+    insert_executemany_returning_sort_by_parameter_order = True
 
     @classmethod
     def import_dbapi(cls) -> Any:
@@ -83,6 +93,12 @@ class GraftDialect(SQLiteDialect_pysqlite):
         mode = dbapi_conn.autocommit
         return mode if isinstance(mode, bool) else dbapi_conn.isolation_level is None
 
+    def do_executemany(self, cursor: Any, statement: str, parameters: Any, context: Any = None) -> None:
+        if context is not None and context.isinsert and context.compiled.effective_returning:
+            cursor._executemany_returning(statement, parameters)
+        else:
+            cursor.executemany(statement, parameters)
+
     def do_savepoint(self, connection: Connection, name: str) -> None:
         # The driver begins a transaction only before a write. A savepoint outside one would commit when it is released.
         driver: Any = connection.connection.dbapi_connection
@@ -101,6 +117,19 @@ class GraftDialect(SQLiteDialect_pysqlite):
     def is_disconnect(self, e: Any, connection: Any, cursor: Any) -> bool:
         # A connection survives failovers, but never continues with another database of the same name.
         return code_of(e) == CANTOPEN or super().is_disconnect(e, connection, cursor)
+
+    def _default_multi_reflect(  # type: ignore[override]
+        self, single_tbl_method: Any, connection: Connection, **options: Any
+    ) -> Any:
+        # Every `get_multi_*` method calls this, which runs about two queries for each table. A copy of the dialect gets
+        # their results from a catalog instead, so that SQLAlchemy's own code still interprets them.
+        names = options["filter_names"]
+        if options["schema"] in (None, "main") and len(names or ()) != 1:
+            catalog, dialect = Catalog(self, connection, options["schema"], names), copy.copy(self)
+            vars(dialect).update(_get_table_pragma=catalog.get_pragma, _get_table_sql=catalog.get_sql)
+            if getattr(single_tbl_method, "__self__", None) is self:
+                single_tbl_method = MethodType(single_tbl_method.__func__, dialect)
+        return super()._default_multi_reflect(single_tbl_method, connection, **options)  # type: ignore[no-untyped-call]
 
     def _get_server_version_info(self, connection: Connection) -> tuple[int, ...]:
         version: str = connection.exec_driver_sql("SELECT sqlite_version()").scalar_one()

@@ -1,6 +1,8 @@
 import datetime
+import re
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 import sqlalchemy as sa
@@ -10,6 +12,7 @@ from alembic.operations import Operations
 from cluster import Cluster
 from sqlalchemy import orm
 from sqlalchemy.dialects.sqlite import insert
+from sqlalchemy.engine import ObjectKind, ObjectScope
 
 import graft
 
@@ -62,6 +65,110 @@ def test_the_orm_and_sqlites_constructs_work(engine: sa.Engine) -> None:
         ada = session.scalars(sa.select(Author).where(Author.name.regexp_match("^a"), Author.id // 0.6 == 1)).one()
 
         assert (ada.born, len(ada.books)) == (born, 2)
+
+
+KEYS = {
+    "rowid": "CREATE TABLE item(id INTEGER PRIMARY KEY, n)",
+    "random": "CREATE TABLE item(id INT PRIMARY KEY DEFAULT (random()), n)",
+    "without rowid": "CREATE TABLE item(id INTEGER PRIMARY KEY DEFAULT (random()), n) WITHOUT ROWID",
+    # The trigger lowers the largest rowid in the middle of a batch.
+    "trigger": """
+        CREATE TABLE item(id INTEGER PRIMARY KEY, n);
+        INSERT INTO item VALUES (100000, NULL);
+        CREATE TRIGGER lower BEFORE INSERT ON item WHEN new.n = 7 BEGIN UPDATE item SET id = -id WHERE id > 0; END
+    """,
+}
+
+
+@pytest.mark.parametrize("begin", ["BEGIN", "BEGIN CONCURRENT"])
+@pytest.mark.parametrize("keys", KEYS)
+def test_add_all_sends_batches_and_gives_each_object_its_own_key(
+    engine: sa.Engine, db: graft.Connection, keys: str, begin: str
+) -> None:
+    class Row:
+        id: int | None
+        n: int
+
+    columns = sa.Column("id", sa.Integer, primary_key=True), sa.Column("n", sa.Integer)
+    orm.registry().map_imperatively(Row, sa.Table("item", sa.MetaData(), *columns))
+    db.executescript(KEYS[keys])
+    rows, sent = [Row() for _ in range(1200)], list[str]()
+    for n, row in enumerate(rows):
+        row.id, row.n = 500_000 if n == 1100 else None, n
+
+    with orm.Session(engine, expire_on_commit=False) as session:
+        session.execute(sa.text(begin))
+        driver: Any = session.connection().connection.dbapi_connection
+        driver.set_trace_callback(sent.append)
+        session.add_all(rows)
+        session.commit()
+
+    stored = db.execute("SELECT id, n FROM item WHERE n NOT NULL ORDER BY n").fetchall()
+    # The trigger negates the keys of the first rows after they have been returned.
+    expected = [(-key if keys == "trigger" and n < 7 else key, n) for key, n in stored]
+    assert [(row.id, row.n) for row in rows] == expected
+    assert len(sent) < 10
+
+
+@pytest.mark.parametrize("level", ["SERIALIZABLE", "AUTOCOMMIT"])
+def test_returning_follows_the_order_of_the_parameters(engine: sa.Engine, level: str) -> None:
+    wanted = [f"{n * 7919 % 900:0300}" for n in range(1001)]
+    upsert = insert(Author).on_conflict_do_update(["name"], set_={"born": None})
+
+    with engine.connect().execution_options(isolation_level=level) as connection:
+        result = connection.execute(upsert.returning(Author.name), [{"name": name} for name in wanted])
+        skipped = connection.execute(
+            insert(Author).on_conflict_do_nothing().returning(Author.id), [{"name": name} for name in wanted[:2]]
+        )
+
+        assert (result.scalars().all(), skipped.all()) == (wanted, [])
+
+
+REFLECTED = """
+    CREATE TABLE parent(a, b TEXT NOT NULL DEFAULT 'x', c AS (a + 1), CONSTRAINT pk PRIMARY KEY(b, a)) WITHOUT ROWID;
+    CREATE TABLE "it's ""odd"" é"(id INTEGER PRIMARY KEY, n INT UNIQUE CHECK (n > 0), m INT, UNIQUE(m, n)) STRICT;
+    CREATE TABLE child(a, b, c REFERENCES missing, CONSTRAINT fk FOREIGN KEY(b, a) REFERENCES Parent ON DELETE CASCADE);
+    CREATE INDEX partial ON child(b DESC, a) WHERE a > 0;
+    CREATE VIEW seen AS SELECT a FROM child;
+    CREATE VIRTUAL TABLE words USING fts5(body);
+    CREATE TABLE hidden(stored);
+    CREATE TEMP TABLE Hidden(temporary UNIQUE);
+"""
+
+
+def reflect(engine: sa.Engine, script: str) -> tuple[list[str], int]:
+    """Returns the results of all `get_multi_*` methods, and the number of queries for one pass over all tables."""
+    kinds = "columns pk_constraint foreign_keys indexes unique_constraints check_constraints".split()
+    choices: list[dict[str, Any]] = [
+        {},
+        {"schema": "main"},
+        {"kind": ObjectKind.ANY, "scope": ObjectScope.ANY},
+        {"kind": ObjectKind.ANY, "scope": ObjectScope.ANY, "filter_names": ["CHILD", "parent", "hidden", "absent"]},
+    ]
+    with engine.connect() as connection:
+        driver: Any = connection.connection.dbapi_connection
+        driver.executescript(script)
+        results = [
+            re.sub(r" at 0x\w+", "", repr(getattr(sa.inspect(connection), f"get_multi_{kind}")(**options)))
+            for kind in kinds
+            for options in choices
+        ]
+        sent: list[str] = []
+        driver.set_trace_callback(sent.append)
+        sa.MetaData().reflect(connection, only=lambda name, _: name.startswith("plain"))
+    return results, len(sent)
+
+
+@pytest.mark.parametrize("more", ["", "CREATE TABLE json_each(a);"])
+def test_reflection_gives_the_results_of_a_file_with_few_queries(engine: sa.Engine, tmp_path: Path, more: str) -> None:
+    local = sa.create_engine(f"sqlite:///{tmp_path}/local.db", poolclass=sa.NullPool)
+    Base.metadata.create_all(local)
+    script = more + "".join(f"CREATE TABLE plain{n}(a UNIQUE);" for n in range(30)) + REFLECTED
+
+    results, queries = reflect(engine, script)
+
+    assert results == reflect(local, script)[0]
+    assert more or queries < 30
 
 
 def test_a_savepoint_before_any_write_is_part_of_the_transaction(engine: sa.Engine) -> None:

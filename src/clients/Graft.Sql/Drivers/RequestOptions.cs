@@ -21,5 +21,8 @@ internal enum RequestOptions : byte
     /// <summary>A script is split as if foreign keys were on.</summary>
     Separate = 16,
 
-    All = Resent | Lease | Named | ForeignKeysOff | Separate,
+    /// <summary>The driver can read <see cref="GroupedValues"/>.</summary>
+    AcceptsGrouped = 32,
+
+    All = Resent | Lease | Named | ForeignKeysOff | Separate | AcceptsGrouped,
 }

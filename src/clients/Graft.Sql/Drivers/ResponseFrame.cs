@@ -99,6 +99,15 @@ internal sealed class ResponseFrame(ResponseKind kind)
             : Rows is null ? default
             : Rows.Encoded.Columns.IsEmpty ? EncodeRows(Rows)
             : Rows.Encoded;
+        ResponseStatus status = Status;
+        if (
+            Rows is { MayBeGrouped: true }
+            && GroupedValues.Encode(body, Rows.Count * Rows.Columns.Count) is { } grouped
+        )
+        {
+            (body, status) = (grouped, status | ResponseStatus.Grouped);
+        }
+
         rest = body.Length > CopiedBytesMax ? body : default;
         ReadOnlySpan<byte> copied = rest.IsEmpty ? body.Span : default;
         Span<byte> header = stackalloc byte[HeaderBytes];
@@ -106,7 +115,7 @@ internal sealed class ResponseFrame(ResponseKind kind)
             header,
             HeaderBytes + State.Length + Leader.Length + columns.Length + body.Length
         );
-        (header[4], header[5], header[6], header[7]) = ((byte)kind, (byte)Status, (byte)Action, (byte)Leader.Length);
+        (header[4], header[5], header[6], header[7]) = ((byte)kind, (byte)status, (byte)Action, (byte)Leader.Length);
         BinaryPrimitives.WriteInt64LittleEndian(header[8..], Changes);
         BinaryPrimitives.WriteInt64LittleEndian(header[16..], LastRowId);
         BinaryPrimitives.WriteUInt64LittleEndian(header[24..], Transaction.Node.Value);

@@ -16,4 +16,7 @@ internal enum ResponseStatus : byte
 
     /// <summary>An earlier attempt has committed, but its result wasn't stored.</summary>
     ResultLost = 8,
+
+    /// <summary>The body has the layout of <see cref="GroupedValues"/>.</summary>
+    Grouped = 16,
 }

@@ -59,6 +59,9 @@ public sealed record SqlRows : SqlResult
     /// <summary>The bytes that the rows were decoded from, which a node can pass on. Otherwise empty.</summary>
     internal (ReadOnlyMemory<byte> Columns, ReadOnlyMemory<byte> Values) Encoded { get; init; }
 
+    /// <summary>Whether the rows go to a driver that can read <see cref="GroupedValues"/>.</summary>
+    internal bool MayBeGrouped { get; init; }
+
     /// <summary>Gets the values of a row.</summary>
     /// <param name="row">The zero-based row index. Must be less than <see cref="Count"/>.</param>
     /// <exception cref="ArgumentOutOfRangeException">The index is out of range.</exception>

@@ -118,7 +118,8 @@ internal sealed class DriverConnection : IAsyncDisposable
         if (request.Operation == DriverOperation.Execute && bound.Length == 1)
         {
             SqlResponse response = await _sql.RunAsync(bound, ExecutionOptions.Streamed, Aborted);
-            result = response.Rest is null ? LastOf(response.First) : await StreamAsync(response, output);
+            result = response.Rest is null ? LastOf(response.First) : await StreamAsync(request, response, output);
+            result = result is SqlRows rows ? ToSend(request, rows) : result;
         }
         else
         {
@@ -187,6 +188,9 @@ internal sealed class DriverConnection : IAsyncDisposable
         : chunk.Results is [.., var last] ? last
         : null;
 
+    private static SqlRows ToSend(RequestFrame request, SqlRows rows) =>
+        rows.Count > 1 && request.Has(RequestOptions.AcceptsGrouped) ? rows with { MayBeGrouped = true } : rows;
+
     private void Release()
     {
         if (Token.IsOpen)
@@ -219,7 +223,7 @@ internal sealed class DriverConnection : IAsyncDisposable
     }
 
     // Holds one chunk back, so that the last frame of the response has rows too.
-    private async ValueTask<SqlResult?> StreamAsync(SqlResponse response, IDriverOutput output)
+    private async ValueTask<SqlResult?> StreamAsync(RequestFrame request, SqlResponse response, IDriverOutput output)
     {
         await using RemainingChunks rest = response.Rest!;
         SqlResult? held = LastOf(response.First);
@@ -232,7 +236,7 @@ internal sealed class DriverConnection : IAsyncDisposable
 
             if (held is SqlRows rows && next is not SqlFailure)
             {
-                await output.SendRowsAsync(rows, Aborted);
+                await output.SendRowsAsync(ToSend(request, rows), Aborted);
             }
 
             held = next;

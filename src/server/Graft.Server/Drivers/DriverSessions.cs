@@ -17,7 +17,10 @@ internal sealed class DriverSessions(GraftGroup group, ISqlDatabase database)
             _ => Total(stored),
         };
 
-    /// <summary>Returns the first error of several statements, or else the total of their changes.</summary>
+    /// <summary>
+    /// Returns the first error of several statements, or else the total of their changes. If all of them return the
+    /// same columns, the result also has their rows, in the order of the statements.
+    /// </summary>
     internal static SqlResult Total(SqlAnswer answer)
     {
         (long changes, long lastRowId) = (0, 0);
@@ -32,7 +35,9 @@ internal sealed class DriverSessions(GraftGroup group, ISqlDatabase database)
             (changes, lastRowId) = (changes + affected, rowId ?? lastRowId);
         }
 
-        return (SqlResult?)answer.Refusal ?? new SqlChange(0, changes, lastRowId);
+        return answer.Refusal
+            ?? (SqlResult?)JoinRows(answer.Results, changes, lastRowId)
+            ?? new SqlChange(0, changes, lastRowId);
     }
 
     /// <summary>Returns a new session, or null if the caller can't write to the database.</summary>
@@ -80,6 +85,38 @@ internal sealed class DriverSessions(GraftGroup group, ISqlDatabase database)
             : Array.Find(attempts, static each => each.Name != "rejected") is { } other
                 ? WriteOutcome.Unknown(other.Message ?? "The key was used for a write that isn't SQL.")
             : WriteOutcome.Rejected("The request had no effect, and never will.");
+    }
+
+    // The rows stay encoded, because decoded values can need many times the memory.
+    private static SqlRows? JoinRows(IReadOnlyList<SqlResult> results, long changes, long lastRowId)
+    {
+        if (
+            results is not [SqlRows { Encoded.Columns: { IsEmpty: false } columns } first, ..]
+            || !results.All(each => each is SqlRows rows && rows.Encoded.Columns.Span.SequenceEqual(columns.Span))
+        )
+        {
+            return null;
+        }
+
+        byte[] values = new byte[results.Cast<SqlRows>().Sum(static rows => rows.Encoded.Values.Length)];
+        (int end, int count) = (0, 0);
+        foreach (SqlRows rows in results.Cast<SqlRows>())
+        {
+            rows.Encoded.Values.CopyTo(values.AsMemory(end));
+            (end, count) = (end + rows.Encoded.Values.Length, count + rows.Count);
+        }
+
+        var reader = new SqlByteReader(values);
+        return new SqlRows(
+            0,
+            first.Columns,
+            new EncodedRows(ref reader, first.Columns.Count, count),
+            changes,
+            lastRowId
+        )
+        {
+            Encoded = (columns, values),
+        };
     }
 
     private async Task<WriteOutcome> ResolveAsync(WriteKey key, Caller caller, WriteId attempt)
