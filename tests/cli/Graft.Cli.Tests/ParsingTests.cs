@@ -31,6 +31,7 @@ public sealed class ParsingTests
     [InlineData("try: graft start ADDRESS -c PEER", "join", "127.0.0.1:8080")]
     [InlineData("expected SQL from exactly one source", "query")]
     [InlineData("expected SQL from exactly one source", "command", "-f", "x.sql", "SELECT 1")]
+    [InlineData("unknown flag '--pretend' for graft command", "command", "-f", "x.sql", "--pretend")]
     [InlineData("the file '/there/is/none.sql' does not exist", "command", "-f", "/there/is/none.sql")]
     [InlineData("-c: expected <host>:<port>, found 'nowhere'", "query", "SELECT 1", "-c", "nowhere")]
     [InlineData("-c: expected <host>:<port>, found '127.0.0.1:0'", "status", "-c", "127.0.0.1:0")]

@@ -45,6 +45,14 @@ internal sealed class SqlInput
     {
         string? sql = run.Typed.GetValue(_sql);
         string? file = run.Typed.GetValue(_file);
+        if (sql is not (null or "-") && ParseFailure.LooksLikeFlag(sql))
+        {
+            throw Failure.Usage(
+                $"unknown flag '{sql}' for graft {run.Typed.CommandResult.Command.Name}",
+                $"graft help {run.Typed.CommandResult.Command.Name}"
+            );
+        }
+
         if (sql is null == file is null)
         {
             throw Failure.Usage(
@@ -60,13 +68,6 @@ internal sealed class SqlInput
         else if (sql == "-")
         {
             sql = await run.Terminal.In.ReadToEndAsync(cancellation);
-        }
-        else if (ParseFailure.LooksLikeFlag(sql!))
-        {
-            throw Failure.Usage(
-                $"unknown flag '{sql}' for graft {run.Typed.CommandResult.Command.Name}",
-                $"graft help {run.Typed.CommandResult.Command.Name}"
-            );
         }
 
         if (file is null && ScriptCheck.FindProblem(sql!) is { } problem)
