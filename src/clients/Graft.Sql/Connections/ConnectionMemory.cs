@@ -16,6 +16,9 @@ internal sealed class ConnectionMemory
     /// <summary>The client's <see cref="ApplicationParameter"/>, if any.</summary>
     internal SqlParameter? Application { get; set; }
 
+    /// <summary>The functions that the client has defined, if any.</summary>
+    internal ClientFunctions? Functions { get; set; }
+
     /// <summary>The value of <see cref="TimeLimitPragma"/>.</summary>
     internal TimeSpan TimeLimit { get; set; }
 
@@ -95,7 +98,14 @@ internal sealed class ConnectionMemory
         }
 
         ConnectionState state =
-            (State.Future, State.MayEnd) == (Future, MayEnd) ? State : State with { Future = Future, MayEnd = MayEnd };
+            (State.Future, State.MayEnd, State.Functions) == (Future, MayEnd, Functions)
+                ? State
+                : State with
+                {
+                    Future = Future,
+                    MayEnd = MayEnd,
+                    Functions = Functions,
+                };
         state =
             state.Temporary is null || (isFirst && isInTransaction) ? state
             : isFirst ? state.For(sent)

@@ -34,6 +34,9 @@ internal sealed record RequestFrame(DriverOperation Operation)
 
     internal ReadOnlyMemory<byte> Sql { get; init; }
 
+    /// <summary>The functions that the application has defined, if any.</summary>
+    internal ClientFunctions? Functions { get; init; }
+
     internal int RowCount { get; init; }
 
     internal int ValuesPerRow { get; init; }
@@ -96,9 +99,10 @@ internal sealed record RequestFrame(DriverOperation Operation)
             );
         }
 
+        var rest = new SqlByteReader(frame[(int)sqlEnd..]);
         return new RequestFrame(operation)
         {
-            Options = options,
+            Options = options & ~RequestOptions.Functions,
             Begin = (ImplicitBegin)header[6],
             Session = session,
             Number = number,
@@ -107,9 +111,10 @@ internal sealed record RequestFrame(DriverOperation Operation)
             QueryTimeout = TimeSpan.FromMilliseconds(ReadSize(header, 52)),
             State = frame[HeaderBytes..(int)stateEnd],
             Sql = frame[(int)stateEnd..(int)sqlEnd],
+            Functions = (options & RequestOptions.Functions) != 0 ? ClientFunctions.Read(ref rest) : null,
             RowCount = (int)rows,
             ValuesPerRow = (int)values,
-            Values = frame[(int)sqlEnd..],
+            Values = rest.Rest,
         };
     }
 
@@ -133,10 +138,13 @@ internal sealed record RequestFrame(DriverOperation Operation)
 
     internal byte[] Encode()
     {
-        byte[] frame = [.. new byte[HeaderBytes], .. State.Span, .. Sql.Span, .. Values.Span];
+        using var names = new SqlByteWriter(Functions?.Size ?? 0);
+        Functions?.Write(names);
+        RequestOptions options = Options | (Functions is null ? RequestOptions.None : RequestOptions.Functions);
+        byte[] frame = [.. new byte[HeaderBytes], .. State.Span, .. Sql.Span, .. names.TakeArray(), .. Values.Span];
         Span<byte> header = frame;
         BinaryPrimitives.WriteInt32LittleEndian(header, frame.Length);
-        (header[4], header[5], header[6]) = ((byte)Operation, (byte)Options, (byte)Begin);
+        (header[4], header[5], header[6]) = ((byte)Operation, (byte)options, (byte)Begin);
         BinaryPrimitives.WriteUInt64LittleEndian(header[8..], Session);
         BinaryPrimitives.WriteUInt64LittleEndian(header[16..], Number);
         BinaryPrimitives.WriteUInt64LittleEndian(header[24..], Transaction.Node.Value);

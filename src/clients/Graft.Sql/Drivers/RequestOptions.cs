@@ -24,5 +24,8 @@ internal enum RequestOptions : byte
     /// <summary>The driver can read <see cref="GroupedValues"/>.</summary>
     AcceptsGrouped = 32,
 
-    All = Resent | Lease | Named | ForeignKeysOff | Separate | AcceptsGrouped,
+    /// <summary>The names of the application's functions precede the values.</summary>
+    Functions = 64,
+
+    All = Resent | Lease | Named | ForeignKeysOff | Separate | AcceptsGrouped | Functions,
 }

@@ -12,6 +12,7 @@ internal sealed record ConnectionState
     private const int FutureMask = 3;
     private const int UnchangedFlag = 4;
     private const int MayEndFlag = 8;
+    private const int FunctionsFlag = 16;
 
     /// <summary>The state of a new connection.</summary>
     internal static ConnectionState Initial { get; } = new();
@@ -29,6 +30,9 @@ internal sealed record ConnectionState
 
     /// <summary>The temporary objects. Null if there are none or, in a response, if they are unchanged.</summary>
     internal TemporaryImage? Temporary { get; init; }
+
+    /// <summary>In a request, the functions that its statements must not call, if any.</summary>
+    internal ClientFunctions? Functions { get; init; }
 
     internal ConnectionFuture Future { get; init; }
 
@@ -53,14 +57,19 @@ internal sealed record ConnectionState
         + sizeof(long)
         + SqlByteWriter.SizeOf(Changes)
         + SqlByteWriter.SizeOf(TotalChanges)
-        + SqlByteWriter.SizeOfBlob(Temporary?.Bytes.Length ?? 0);
+        + SqlByteWriter.SizeOfBlob(Temporary?.Bytes.Length ?? 0)
+        + (Functions?.Size ?? 0);
 
     /// <summary>Decodes a state, which doesn't reference the input afterwards.</summary>
     /// <exception cref="SqlFormatException">The data is malformed.</exception>
     internal static ConnectionState Decode(ReadOnlyMemory<byte> bytes)
     {
         var reader = new SqlByteReader(bytes);
-        long flags = reader.ReadNumber("the flags of a connection", 0, FutureMask | UnchangedFlag | MayEndFlag);
+        long flags = reader.ReadNumber(
+            "the flags of a connection",
+            0,
+            FutureMask | UnchangedFlag | MayEndFlag | FunctionsFlag
+        );
         var state = new ConnectionState
         {
             Future = (ConnectionFuture)(flags & FutureMask),
@@ -73,6 +82,7 @@ internal sealed record ConnectionState
             Temporary = reader.ReadBlob("the length of temporary objects") is { IsEmpty: false } image
                 ? TemporaryImage.Decode(image.Span)
                 : null,
+            Functions = (flags & FunctionsFlag) != 0 ? ClientFunctions.Read(ref reader) : null,
         };
         reader.ExpectEnd();
         return state;
@@ -87,12 +97,18 @@ internal sealed record ConnectionState
 
     internal void Write(SqlByteWriter writer)
     {
-        writer.WriteNumber((int)Future | (IsUnchanged ? UnchangedFlag : 0) | (MayEnd ? MayEndFlag : 0));
+        writer.WriteNumber(
+            (int)Future
+                | (IsUnchanged ? UnchangedFlag : 0)
+                | (MayEnd ? MayEndFlag : 0)
+                | (Functions is null ? 0 : FunctionsFlag)
+        );
         writer.WriteNumber((int)Pragmas);
         writer.WriteInt64(LastRowId);
         writer.WriteNumber(Changes);
         writer.WriteNumber(TotalChanges);
         writer.WriteBlob(Temporary is null ? default : Temporary.Bytes.Span);
+        Functions?.Write(writer);
     }
 
     /// <summary>Returns the state after a query, a write or a call of a transaction.</summary>

@@ -96,7 +96,7 @@ internal sealed class DriverConnection : IAsyncDisposable
         IDriverOutput output
     )
     {
-        (_settings.Request, _settings.Key) = (request, key);
+        (_settings.Request, _settings.Key, _sql.Memory.Functions) = (request, key, request.Functions);
         if (request.Operation == DriverOperation.Describe)
         {
             return statement!.Describe();

@@ -224,6 +224,11 @@ internal static class Pragmas
     /// </summary>
     internal static bool IsSetting(ReadOnlySpan<byte> name) => WithoutArgument.Contains(Encoding.UTF8.GetString(name));
 
+    /// <summary>Whether the pragma changes what indexes contain or which rows the constraints accept.</summary>
+    internal static bool CanInvalidateData(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument) =>
+        !argument.IsEmpty
+        && (OwnNames.Is(name, "case_sensitive_like"u8) || OwnNames.Is(name, "ignore_check_constraints"u8));
+
     /// <summary>Whether the pragma disables foreign key enforcement.</summary>
     internal static bool TurnsOffForeignKeys(ReadOnlySpan<byte> name, ReadOnlySpan<byte> argument) =>
         OwnNames.Is(name, "foreign_keys"u8) && IsOff(argument);

@@ -27,6 +27,9 @@ internal sealed class ReadAuthorizer(ExtensionSet extensions)
     /// </summary>
     internal IReadOnlySet<string> ViewsOfOwn { get; set; } = SchemaNames.Empty.ViewsOfOwn;
 
+    /// <summary>The functions that the client's statements, and their views and triggers, must not call.</summary>
+    internal ClientFunctions? ClientFunctions { get; set; }
+
     /// <summary>The reason the last statement was rejected; null if there was no rejection.</summary>
     internal string? Refusal { get; set; }
 
@@ -100,6 +103,11 @@ internal sealed class ReadAuthorizer(ExtensionSet extensions)
                     return Refuse(SqlErrors.Standard.RecursiveTriggersPragmaAlone);
                 }
 
+                if (Pragmas.CanInvalidateData(first, second))
+                {
+                    return Refuse(SqlErrors.UnsafePragma(Encoding.UTF8.GetString(first)));
+                }
+
                 // Many clients send foreign_keys=ON when they connect. In a query, the pragma never changes the
                 // cluster's foreign key enforcement.
                 if (Pragmas.TurnsOnForeignKeys(first, second))
@@ -119,6 +127,8 @@ internal sealed class ReadAuthorizer(ExtensionSet extensions)
                     "transaction statements are not allowed in a query, which already reads a single snapshot; "
                         + "remove BEGIN, COMMIT, ROLLBACK and SAVEPOINT"
                 );
+            case AuthorizerAction.Function when !_isRunning && ClientFunctions?.WhyNotCall(second) is { } conflict:
+                return Refuse(conflict);
             case AuthorizerAction.Function:
                 return Modules.WhyNotCall(second, SqlErrors.Standard) is { } reason
                     ? Refuse(reason)

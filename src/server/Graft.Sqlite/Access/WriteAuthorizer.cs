@@ -73,6 +73,9 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     /// <summary>The flag that the last statement with <see cref="StatementTraits.Switch"/> sets or clears.</summary>
     internal (PragmaFlags Flag, bool IsSet) Switched { get; private set; }
 
+    /// <summary>The functions that the client's statements, and their views and triggers, must not call.</summary>
+    internal ClientFunctions? ClientFunctions { get; set; }
+
     /// <summary>The reason the last statement was rejected; null if there was no rejection.</summary>
     internal string? Refusal { get; set; }
 
@@ -238,6 +241,8 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
                 return AuthorizeRead(first, second);
             case AuthorizerAction.Insert or AuthorizerAction.Update or AuthorizerAction.Delete:
                 return AuthorizeChange(action, first, second, within);
+            case AuthorizerAction.Function when !_isRunning && ClientFunctions?.WhyNotCall(second) is { } conflict:
+                return Refuse(conflict);
             case AuthorizerAction.Function when OwnNames.Is(second, "sqlite_drop_column"u8):
                 // SQLite 3.35 does not call the authorizer for DROP COLUMN itself.
                 return AuthorizeSchemaChange(AuthorizerAction.AlterTable, "main"u8, _prepared.Altered, default);
@@ -354,6 +359,11 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
         if (OwnNames.Is(name, "data_version"u8) && OwnNames.Is(database, "main"u8))
         {
             return AuthorizerResult.Allow;
+        }
+
+        if (rules.ExplainsUnsafePragmas && Pragmas.CanInvalidateData(name, argument))
+        {
+            return Refuse(SqlErrors.UnsafePragma(Encoding.UTF8.GetString(name)));
         }
 
         bool needsEffects = rules.AllowsEffects && Pragmas.NeedsEffects(name, !argument.IsEmpty);

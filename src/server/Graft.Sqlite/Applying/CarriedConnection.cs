@@ -37,7 +37,13 @@ internal sealed class CarriedConnection(WriterSession session)
     /// <summary>Adopts the state that a request or a transaction's first call carries.</summary>
     internal void Begin(ConnectionState state)
     {
-        _known = state.Temporary is null ? state : state with { Temporary = null };
+        _known = state is { Temporary: null, Functions: null }
+            ? state
+            : state with
+            {
+                Temporary = null,
+                Functions = null,
+            };
         _before = state.Temporary ?? TemporaryImage.Empty;
     }
 

@@ -34,6 +34,12 @@ internal sealed class ConnectionTransfer(
             return;
         }
 
+        if (state?.Functions is not null && !session.Rules.HasClientFunctions)
+        {
+            outcome.Refuse(ResultCode.Error, ConnectionErrors.FunctionsNeedUpgrade);
+            return;
+        }
+
         if (state is not null && client.IsPresent)
         {
             client.Continue(state);
@@ -52,6 +58,7 @@ internal sealed class ConnectionTransfer(
             pragmas.Apply(state.Pragmas);
         }
 
+        session.Forbid(state?.Functions);
         pragmas.RestoreWritableSchema();
     }
 

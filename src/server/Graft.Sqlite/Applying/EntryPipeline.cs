@@ -134,6 +134,7 @@ internal sealed class EntryPipeline : IDisposable
         _session.DeferredKeys.Restart();
         _session.Temporary.Begin();
         Client.Reset();
+        _session.Forbid(null);
         _session.Entry.Begin();
         _session.ResetChanges();
         _session.Hooks.BeginEntry(at.Seed);

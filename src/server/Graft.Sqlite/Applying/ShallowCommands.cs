@@ -80,9 +80,15 @@ internal sealed class ShallowCommands(
         return !items.ReadItem();
     }
 
-    // Setting a pragma or creating temporary objects invalidates the compiled statements.
+    // Setting a pragma or creating temporary objects invalidates the compiled statements. Other client functions
+    // select other statements.
     private bool RecompilesForConnection(SqlItemReader items) =>
         session.CarriesConnections
         && ConnectionParameter.Read(items) is { } state
-        && (state.HasTemporary || transaction.MayDefer || (state.Pragmas | client.Pragmas) != PragmaFlags.None);
+        && (
+            state.HasTemporary
+            || state.Functions != session.Cache.ClientFunctions
+            || transaction.MayDefer
+            || (state.Pragmas | client.Pragmas) != PragmaFlags.None
+        );
 }

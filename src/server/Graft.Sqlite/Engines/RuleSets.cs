@@ -247,6 +247,8 @@ internal static class RuleSets
         ChecksAllValueTypes = true,
         HasDryRuns = true,
         HasCommitHandles = true,
+        HasClientFunctions = true,
+        ExplainsUnsafePragmas = true,
     };
 
     /// <summary>

@@ -489,6 +489,12 @@ internal sealed record SqlRules
     /// </summary>
     public bool HasCommitHandles { get; init; }
 
+    /// <summary>A request can have <see cref="ClientFunctions"/>. Earlier sets refuse such a request.</summary>
+    public bool HasClientFunctions { get; init; }
+
+    /// <summary>The error for a pragma that can invalidate rows or indexes gives that reason.</summary>
+    public bool ExplainsUnsafePragmas { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

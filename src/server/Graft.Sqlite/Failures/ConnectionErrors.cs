@@ -7,6 +7,9 @@ internal static class ConnectionErrors
 
     internal const string InvalidDefinition = "a definition contains more than one statement";
 
+    internal const string FunctionsNeedUpgrade =
+        "a connection that defines functions can't write or use transactions until all nodes have been upgraded";
+
     private static readonly string Limit =
         $"a connection keeps at most {TemporaryImage.BytesMax >> 20} MiB of temporary objects after a commit";
 

@@ -204,6 +204,11 @@ internal partial class SqlErrors
         $"PRAGMA {name} isn't allowed here: it is a cluster-wide setting, is specific to one node, or has no "
         + "lasting effect";
 
+    internal static string UnsafePragma(string name) =>
+        $"PRAGMA {name} isn't allowed here: rows and indexes written with this setting can be invalid for all other "
+        + "connections; remove the pragma"
+        + (name.EndsWith("like", StringComparison.OrdinalIgnoreCase) ? ", and use GLOB to match with case" : "");
+
     internal virtual string InvalidForeignKeysValue => "PRAGMA foreign_keys must be set to ON or OFF";
 
     internal virtual string ForeignKeysPragmaTooLate =>

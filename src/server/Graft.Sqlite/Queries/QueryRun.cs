@@ -73,6 +73,7 @@ internal static class QueryRun
                 items.ReadItem();
             }
 
+            reader.Forbid(connection?.Functions);
             SurplusValues surplus = default;
             while (!state.Ended && items.ReadItem())
             {
@@ -105,6 +106,7 @@ internal static class QueryRun
         {
             TemporaryBudget.Current = null;
             ReaderConnection.End();
+            reader.Forbid(null);
             reader.Hooks.End();
         }
 

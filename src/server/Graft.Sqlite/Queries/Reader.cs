@@ -319,6 +319,10 @@ internal sealed class Reader : IDisposable
         Cache.Select(rights);
     }
 
+    /// <inheritdoc cref="WriterSession.Forbid"/>
+    internal void Forbid(ClientFunctions? functions) =>
+        Hooks.Authorizer.ClientFunctions = Cache.ClientFunctions = functions;
+
     private LogIndex ReadApplied()
     {
         _applied ??= Connection.Prepare(AppliedSql!);

@@ -3,7 +3,7 @@ using Graft.Consensus;
 
 namespace Graft.Sqlite;
 
-/// <summary>An LRU cache of clients' prepared statements, keyed by SQL text and account.</summary>
+/// <summary>An LRU cache of clients' prepared statements, keyed by SQL text, account and client functions.</summary>
 /// <remarks>
 /// No result may depend on whether a statement was cached. So traits are stored with each statement, and the cache is
 /// cleared when the schema changes.
@@ -16,6 +16,9 @@ internal sealed class StatementCache(int capacity) : IDisposable
 
     /// <summary>Whether the cache is bypassed.</summary>
     internal bool IsPaused { get; private set; }
+
+    /// <summary>The functions that the statements which are found and added from now on don't call.</summary>
+    internal ClientFunctions? ClientFunctions { get; set; }
 
     /// <summary>
     /// A trivial statement on the same connection, used to detect expiry. If set, the cache never returns an expired
@@ -52,7 +55,10 @@ internal sealed class StatementCache(int capacity) : IDisposable
             IsPaused
             || !_byKey
                 .GetAlternateLookup<Lookup>()
-                .TryGetValue(new Lookup(sql, _account), out LinkedListNode<(Key Key, CachedStatement Cached)>? node)
+                .TryGetValue(
+                    new Lookup(sql, _account, ClientFunctions),
+                    out LinkedListNode<(Key Key, CachedStatement Cached)>? node
+                )
         )
         {
             statement = null;
@@ -85,7 +91,7 @@ internal sealed class StatementCache(int capacity) : IDisposable
             evicted.Statement.Dispose();
         }
 
-        var key = new Key(statement.Sql, _account);
+        var key = new Key(statement.Sql, _account, ClientFunctions);
         _byKey.Add(key, _used.AddFirst((key, statement)));
     }
 
@@ -100,25 +106,29 @@ internal sealed class StatementCache(int capacity) : IDisposable
         _byKey.Clear();
     }
 
-    private readonly record struct Key(byte[] Sql, Account? Account);
+    private readonly record struct Key(byte[] Sql, Account? Account, ClientFunctions? Functions);
 
-    private readonly ref struct Lookup(ReadOnlySpan<byte> sql, Account? account)
+    private readonly ref struct Lookup(ReadOnlySpan<byte> sql, Account? account, ClientFunctions? functions)
     {
         internal ReadOnlySpan<byte> Sql { get; } = sql;
 
         internal Account? Account { get; } = account;
+
+        internal ClientFunctions? Functions { get; } = functions;
     }
 
     private sealed class KeyComparer : IEqualityComparer<Key>, IAlternateEqualityComparer<Lookup, Key>
     {
-        public bool Equals(Key x, Key y) => Equals(new Lookup(x.Sql, x.Account), y);
+        public bool Equals(Key x, Key y) => Equals(new Lookup(x.Sql, x.Account, x.Functions), y);
 
-        public int GetHashCode(Key obj) => GetHashCode(new Lookup(obj.Sql, obj.Account));
+        public int GetHashCode(Key obj) => GetHashCode(new Lookup(obj.Sql, obj.Account, obj.Functions));
 
-        public Key Create(Lookup alternate) => new(alternate.Sql.ToArray(), alternate.Account);
+        public Key Create(Lookup alternate) => new(alternate.Sql.ToArray(), alternate.Account, alternate.Functions);
 
         public bool Equals(Lookup alternate, Key other) =>
-            ReferenceEquals(alternate.Account, other.Account) && alternate.Sql.SequenceEqual(other.Sql);
+            ReferenceEquals(alternate.Account, other.Account)
+            && alternate.Functions == other.Functions
+            && alternate.Sql.SequenceEqual(other.Sql);
 
         public int GetHashCode(Lookup alternate) => unchecked((int)Crc32C.Of(alternate.Sql));
     }

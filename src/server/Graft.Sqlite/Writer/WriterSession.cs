@@ -424,7 +424,12 @@ internal sealed class WriterSession : IDisposable
     {
         (Hooks.Authorizer.Rights, Connection.KeepsViewsApart) = (rights, false);
         Cache.Select(rights, isPaused: skipsCache || (rights is not null && !ReplicatesEffects));
+        Forbid(null);
     }
+
+    /// <summary>Rejects the following statements that call one of the functions; null lifts the restriction.</summary>
+    internal void Forbid(ClientFunctions? functions) =>
+        Hooks.Authorizer.ClientFunctions = Cache.ClientFunctions = functions;
 
     /// <summary>
     /// Reloads the schema information: clears the statement cache, finds the virtual tables and connects them.

@@ -62,6 +62,56 @@ public sealed class DriverProtocolTests(SecuredServer cluster) : IClassFixture<S
     }
 
     [Theory]
+    [InlineData(false, "SELECT 'a' GLOB 'b'")]
+    [InlineData(false, "SELECT * FROM matches")]
+    [InlineData(false, "INSERT INTO t VALUES (random())")]
+    [InlineData(true, "SELECT * FROM matches")]
+    [InlineData(true, "INSERT INTO t VALUES (random())")]
+    public async Task A_statement_fails_if_it_calls_a_function_that_the_client_defines(bool isInTransaction, string sql)
+    {
+        FrameClient client = Open(isSocket: true);
+        await client.RunAsync(
+            "CREATE VIEW IF NOT EXISTS matches AS SELECT 'a' GLOB 'b'",
+            "CREATE TRIGGER checks AFTER INSERT ON t BEGIN SELECT new.a GLOB 'b'; END",
+            isInTransaction ? "BEGIN" : ""
+        );
+
+        // The first run caches the statement.
+        ResponseFrame before = await client.RunAsync(Execute(sql));
+        ResponseFrame defined = await client.RunAsync(Execute(sql) with { Functions = new("own\0Glob") });
+        ResponseFrame removed = await client.RunAsync(Execute(sql));
+        ResponseFrame unrelated = await client.RunAsync(Execute(sql) with { Functions = new("own\0glo") });
+
+        Assert.Equal((null, null, null), (before.Failure, removed.Failure, unrelated.Failure));
+        Assert.Equal("Fail 23", Show(defined));
+        Assert.StartsWith("can't call Glob(): ", defined.Failure!.Message, StringComparison.Ordinal);
+        Assert.Equal(
+            sql.StartsWith("INSERT", StringComparison.Ordinal) ? "3" : "0",
+            await client.RunAsync(isInTransaction ? "COMMIT" : "", "DROP VIEW matches", Count)
+        );
+    }
+
+    [Fact]
+    public async Task A_long_list_of_functions_is_refused()
+    {
+        RequestFrame request = Execute(Count) with { Functions = new(new string('f', 8193)) };
+
+        Assert.Equal("Fail 21", Show(await Open(isSocket: true).RunAsync(request)));
+    }
+
+    [Fact]
+    public async Task The_error_for_case_sensitive_like_gives_the_reason()
+    {
+        ResponseFrame response = await Open(isSocket: true).RunAsync(Execute("PRAGMA case_sensitive_like = true"));
+
+        Assert.Contains(
+            "can be invalid for all other connections",
+            response.Failure!.Message,
+            StringComparison.Ordinal
+        );
+    }
+
+    [Theory]
     [MemberData(nameof(Transports))]
     public async Task Only_a_request_that_must_commit_opens_a_session(bool isSocket)
     {
