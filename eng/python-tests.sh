@@ -8,9 +8,11 @@
 set -euo pipefail
 
 cd "${BASH_SOURCE[0]%/*}/../clients/python"
-selection="not long"
-[[ ${GRAFT_TEST_TIER:-} != long ]] || selection=
+# graft.aio shares the retry loop, so its slower conformance cases are left to the Long tier.
+selection=(-m "not long" -k "not (--aio and (post or test_failover.py))")
+[[ ${GRAFT_TEST_TIER:-} != long ]] || selection=()
 unset PYTHONPATH PYTHONHOME
 python=$(<../../artifacts/prepared/python)/env/bin/python
-GRAFT_TEST_ADAPTER="$(printf %q "$python") -s -m tests.adapter" PYTHONPYCACHEPREFIX=$PWD/../../artifacts/pycache \
-  exec "$python" -s -m pytest -m "$selection" "$@"
+adapter="$(printf %q "$python") -s -m tests.adapter"
+GRAFT_TEST_ADAPTER=$adapter$'\n'"$adapter --aio" PYTHONPYCACHEPREFIX=$PWD/../../artifacts/pycache \
+  exec "$python" -s -m pytest "${selection[@]}" "$@"

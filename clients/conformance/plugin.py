@@ -47,11 +47,16 @@ def proxy(node: Cluster, transport: str) -> Iterator[Proxy]:
         assert not server.faults, "No request matched the fault."
 
 
-@pytest.fixture(scope="session")
-def adapter() -> Iterator[Adapter]:
-    if not (command := os.environ.get("GRAFT_TEST_ADAPTER")):
+@pytest.fixture(
+    scope="session",
+    params=[shlex.split(line) for line in os.environ.get("GRAFT_TEST_ADAPTER", "").splitlines()] or [[]],
+    ids=lambda command: os.path.basename(command[-1]) if command else "none",
+)
+def adapter(request: pytest.FixtureRequest) -> Iterator[Adapter]:
+    """Each line of the variable is the command of an adapter. They share the nodes."""
+    if not request.param:
         pytest.exit("Set GRAFT_TEST_ADAPTER to the command of the driver's adapter.", pytest.ExitCode.USAGE_ERROR)
-    with closing(Adapter(shlex.split(command))) as process:
+    with closing(Adapter(request.param)) as process:
         yield process
 
 

@@ -26,7 +26,11 @@ Provides-Extra: sqlalchemy
 Requires-Dist: SQLAlchemy>=2.0; extra == "sqlalchemy"
 """
 _WHEEL = "Wheel-Version: 1.0\nGenerator: graft\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
-_ENTRY_POINTS = "[sqlalchemy.dialects]\ngraft = graft.sqlalchemy:GraftDialect\n"
+_ENTRY_POINTS = """\
+[sqlalchemy.dialects]
+graft = graft.sqlalchemy:GraftDialect
+sqlite.graft = graft.sqlalchemy:GraftDialect
+"""
 
 
 class UnsupportedOperation(Exception):

@@ -3,7 +3,6 @@
 import copy
 import os
 import sqlite3
-import time
 from contextlib import suppress
 
 from ._errors import CANTOPEN, Key, NodeError, RefusedError, sqlite_error, transaction_lost
@@ -11,6 +10,7 @@ from ._frames import DONE, EXECUTE, LEADER, OUTCOME, RESENT, Frame
 from ._nodes import Nodes
 from ._stream import Request, Stream
 from ._target import Target
+from ._waits import sleep
 
 
 class Client:
@@ -78,6 +78,16 @@ class Client:
             else:
                 self._nodes.disconnect()
 
+    def abort(self, reason: str) -> None:
+        """Rolls back the transaction, and makes later requests fail until `rollback`."""
+        stream = self.stream
+        if stream.transaction and not stream.has_unknown_commit:
+            failure = stream.failure or transaction_lost(reason)
+            try:
+                self.rollback()
+            finally:
+                stream.failure = failure
+
     def resolve(self, key: Key) -> bool:
         """Returns whether a write succeeded. If it was this connection's last commit, also ends that transaction."""
         request = Request(OUTCOME)
@@ -113,7 +123,7 @@ def _complete(stream: Stream, nodes: Nodes, request: Request) -> Frame | None:
             except NodeError as failure:
                 if (delay := stream.retry(request, failure)) is None:
                     return None
-                time.sleep(delay)
+                sleep(delay)
             except RefusedError as refusal:
                 if stream.refuse(request, refusal):
                     return None

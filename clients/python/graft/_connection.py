@@ -37,9 +37,6 @@ def _unsupported(name: str, alternative: str, *, can_remove: bool = False) -> Ca
     return method
 
 
-_USE_EXTENSION = "compute the value in Python, or load a SQLite extension on the nodes (graft help extensions)"
-
-
 class Connection:
     """A connection to a Graft cluster, like `sqlite3.Connection`.
 
@@ -79,7 +76,7 @@ class Connection:
         self._executor = None
         client = Client(_target.parse(database, options), timeout)
         executor = Executor(client)
-        executor.isolation_level = _parse_isolation_level(isolation_level)
+        executor.isolation_level = parse_isolation_level(isolation_level)
         executor.autocommit = _parse_autocommit(autocommit)
         client.open()
 
@@ -106,7 +103,7 @@ class Connection:
 
     @isolation_level.setter
     def isolation_level(self, value: str | None) -> None:
-        self._check().set_isolation_level(_parse_isolation_level(value))
+        self._check().set_isolation_level(parse_isolation_level(value))
 
     @property
     def autocommit(self) -> bool | int:
@@ -175,10 +172,25 @@ class Connection:
         """Calls a function with each statement that the driver sends, without the values of its parameters."""
         self._check().trace = trace_callback
 
-    create_function = _unsupported("create_function", _USE_EXTENSION)
-    create_aggregate = _unsupported("create_aggregate", _USE_EXTENSION)
-    create_window_function = _unsupported("create_window_function", _USE_EXTENSION)
-    create_collation = _unsupported("create_collation", "use a built-in collation such as NOCASE, or store a sort key")
+    def create_function(self, name: str, narg: int, func: object, *, deterministic: bool = False) -> None:
+        """Records the name. SQL runs on the server, so a statement that calls the function fails.
+
+        That includes a function that the server has too, because its results may differ. None removes the definition.
+        """
+        self._check().functions.set_function(name, narg, func)
+
+    def create_aggregate(self, name: str, n_arg: int, aggregate_class: object) -> None:
+        """See `create_function`."""
+        self._check().functions.set_function(name, n_arg, aggregate_class)
+
+    def create_window_function(self, name: str, num_params: int, aggregate_class: object, /) -> None:
+        """See `create_function`."""
+        self._check().functions.set_function(name, num_params, aggregate_class)
+
+    def create_collation(self, name: str, callable: object, /) -> None:
+        """Records the name, so that a statement that uses the collation fails. Can't replace a built-in collation."""
+        self._check().functions.set_collation(name, callable)
+
     load_extension = _unsupported("load_extension", "load the extension on the nodes (graft help extensions)")
     enable_load_extension = _unsupported(
         "enable_load_extension", "load the extension on the nodes (graft help extensions)", can_remove=True
@@ -227,7 +239,7 @@ class Connection:
         return self._executor
 
 
-def _parse_isolation_level(value: object) -> str | None:
+def parse_isolation_level(value: object) -> str | None:
     if value is None:
         return None
     if not isinstance(value, str):

@@ -131,15 +131,30 @@ class Executor:
         self.trace: Callable[[str], object] | None = None
         self._client = client
         self._stream = client.stream
+        self.functions = client.stream.functions
         self._pending: _Batch | None = None
         self._turns: dict[int, _Turn] = {}
 
     @property
     def in_transaction(self) -> bool:
-        # With autocommit=False, a transaction is always open. The server learns of it with its first statement.
         if self._pending:
             self._catch_up()
+        return self.is_known_in_transaction
+
+    @property
+    def is_known_in_transaction(self) -> bool:
+        """Like `in_transaction`, but never sends the pending rows of an executemany."""
+        # With autocommit=False, a transaction is always open. The server learns of it with its first statement.
         return self._stream.in_transaction or self.autocommit is False
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether a node has begun a transaction that hasn't been ended."""
+        return bool(self._stream.transaction)
+
+    @property
+    def commits(self) -> int:
+        return self._stream.commits
 
     @property
     def last_rowid(self) -> int:
@@ -249,6 +264,10 @@ class Executor:
         self._flush()
         if not self.autocommit or self._stream.failure:
             self._rollback()
+
+    @_exclusive
+    def abort(self, reason: str) -> None:
+        self._client.abort(reason)
 
     @_exclusive
     def set_isolation_level(self, level: str | None) -> None:

@@ -20,6 +20,7 @@ LEASE: Final = 2
 FOREIGN_KEYS_OFF: Final = 8
 SEPARATE: Final = 16
 ACCEPTS_GROUPED: Final = 32
+FUNCTIONS: Final = 64
 
 # The values of a request's field `begin`.
 DEFERRED: Final = 1

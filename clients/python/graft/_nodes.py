@@ -192,6 +192,10 @@ class Nodes:
             return NodeError(
                 f"{self._host}: {message}; if the node uses TLS, add ca=FILE or tls=true", is_temporary=False
             )
+        if status == 401 and is_from_node and self._target.authorization:
+            # A named database has its own accounts, and a node doesn't reveal whether a database exists.
+            name = self._target.database
+            message += f" for the database {name}" if name else " for the default database; the URL names no other"
         if status in _REFUSALS:
             # A proxy can also refuse the response of a request that it has forwarded.
             may_have_run = not is_from_node and status != 413

@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 
 from ._errors import NetworkError
 from ._signals import is_from_handler
+from ._waits import interruptible
 
 # The time in which a working node accepts a connection, responds to a probe or sends a frame, in seconds.
 NODE_TIMEOUT = 5.0
@@ -43,9 +44,9 @@ class Socket:
         self.address = address
         self._process = os.getpid()
         self._socket = _call(socket.socket, address[0])
-        self.poll_input = _create_poll(self._socket.fileno(), _READ)
+        self.poll_input = interruptible(_create_poll(self._socket.fileno(), _READ))
         """Waits up to a number of milliseconds, and returns whether the socket has input or has failed."""
-        self._poll_output = _create_poll(self._socket.fileno(), _WRITE)
+        self._poll_output = interruptible(_create_poll(self._socket.fileno(), _WRITE))
 
     def connect(self) -> None:
         _call(self._configure)

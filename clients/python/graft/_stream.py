@@ -31,6 +31,7 @@ from ._frames import (
     EXECUTE,
     FAIL,
     FOREIGN_KEYS_OFF,
+    FUNCTIONS,
     IN_TRANSACTION,
     LEASE,
     NEW_KEY,
@@ -41,6 +42,7 @@ from ._frames import (
     RESTART_TRANSACTION,
     Frame,
 )
+from ._functions import Functions
 from ._retries import Retries
 from ._target import Target
 
@@ -105,6 +107,9 @@ class Stream:
         self.failure: sqlite3.Error | None = None
         """Why the transaction ended without the application's knowledge. Raised by every request until a rollback."""
         self.last_rowid = 0
+        self.commits = 0
+        """The number of requests that are known to have committed."""
+        self.functions = Functions()
         self.database: Hashable = None
         """Identifies the connections that can use each other's sessions."""
         self._target = target
@@ -121,6 +126,10 @@ class Stream:
     @property
     def in_transaction(self) -> bool:
         return bool(self.transaction) or self.failure is not None
+
+    @property
+    def has_unknown_commit(self) -> bool:
+        return self._unknown_commit is not None
 
     def start(self, request: Request) -> bytes:
         """Returns the frame of a request's first attempt."""
@@ -141,11 +150,11 @@ class Stream:
     def encode(self, request: Request) -> bytes:
         """Returns the frame of a request's next attempt."""
         session, number = request.key or _NO_KEY
-        state, sql, values = self._state, request.sql, request.values
+        state, sql, names, values = self._state, request.sql, self.functions.encoded, request.values
         header = _pack_header(
-            REQUEST_HEADER_BYTES + len(state) + len(sql) + len(values),
+            REQUEST_HEADER_BYTES + len(state) + len(sql) + len(names) + len(values),
             request.operation,
-            self._flags | request.flags,
+            self._flags | request.flags | (FUNCTIONS if names else 0),
             request.begin,
             session,
             number,
@@ -157,7 +166,7 @@ class Stream:
             request.rows,
             request.width,
         )
-        return b"".join((header, state, sql, values))
+        return b"".join((header, state, sql, names, values))
 
     def receive(self, request: Request, response: Frame) -> bool:
         """Returns whether a response completes the request. Otherwise the request must be sent again at once."""
@@ -171,6 +180,8 @@ class Stream:
         self.transaction = response.transaction if response.flags & IN_TRANSACTION else b""
         if response.kind == DONE:
             self.last_rowid = response.last_rowid
+            if request.key and not self.transaction:
+                self.commits += 1
             self.request = None
         elif action != NEW_KEY:
             if action == RESTART_TRANSACTION and request.key and not response.session:
@@ -298,6 +309,7 @@ class Stream:
     def _error_of(self, request: Request, response: Frame) -> sqlite3.Error:
         """Returns the exception for an error, and blocks the stream if the error has cost it the transaction."""
         code, primary, message = response.code, response.code & 0xFF, response.message
+        message += self.functions.explain(message)
         if not self._target.foreign_keys:
             message += _foreign_keys_advice(code, message)
         if code == INTERRUPT and self._target.query_timeout and not (request.was_open or request.may_commit):

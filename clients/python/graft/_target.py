@@ -56,6 +56,10 @@ def parse(url: object, overrides: dict[str, Any]) -> Target:
     hosts = [authority] if authority else []
     options: dict[str, Any] = {"user": unquote(user), "password": unquote(password)}
     for name, value in parse_qsl(query, keep_blank_values=True):
+        if name in ("database", "db", "dbname"):
+            raise _invalid(
+                f"the database's name belongs in the path, as in graft://HOST/NAME, not in the option {name}"
+            )
         if name not in _OPTIONS or not value:
             # Any other name could be the end of a password that contains '&'.
             option = f"the option {name}" if name in (*_OPTIONS, "ssl", "sslmode", "timeout") else "an option"

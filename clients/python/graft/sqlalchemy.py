@@ -1,4 +1,4 @@
-"""The SQLAlchemy 2 dialect for `graft://` URLs.
+"""The SQLAlchemy 2 dialect for `graft://` and `sqlite+graft://` URLs.
 
 Its name remains "sqlite", so that Alembic, `sqlite_*` arguments and `with_variant(..., "sqlite")` apply to it.
 """
@@ -42,6 +42,12 @@ class GraftDialect(SQLiteDialect_pysqlite):
     @classmethod
     def import_dbapi(cls) -> Any:
         return graft
+
+    @classmethod
+    def get_async_dialect_cls(cls, url: URL) -> Any:
+        from ._sqlalchemy_aio import GraftAsyncDialect
+
+        return GraftAsyncDialect
 
     @classmethod
     def get_pool_class(cls, url: URL) -> type[QueuePool]:

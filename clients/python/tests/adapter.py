@@ -1,14 +1,21 @@
-"""Connects the driver to the conformance suite (docs/reference/driver-conformance.md)."""
+"""Connects the driver to the conformance suite (docs/reference/driver-conformance.md).
 
+Usage: adapter.py [--aio]
+"""
+
+import asyncio
 import json
 import sqlite3
 import struct
 import sys
+from inspect import isawaitable
 from typing import Any
 
 import graft
+import graft.aio
 
-connections: dict[int, graft.Connection] = {}
+connect: Any = graft.aio.connect if sys.argv[1:] == ["--aio"] else graft.connect
+connections: dict[int, Any] = {}
 unknown_outcomes: dict[int, graft.UnknownOutcomeError] = {}
 
 
@@ -38,40 +45,45 @@ def decode(text: str | None) -> object:
     return None
 
 
-def run(request: dict[str, Any]) -> dict[str, object]:
+async def finish(result: Any) -> Any:
+    return await result if isawaitable(result) else result
+
+
+async def run(request: dict[str, Any]) -> dict[str, object]:
     identifier = request["connection"]
     match request["op"]:
         case "connect":
-            connections[identifier] = graft.connect(
+            opening = connect(
                 f"graft://{','.join(request['hosts'])}/{request['database'] or ''}".removesuffix("/"),
                 timeout=request["lock_timeout"],
                 isolation_level=None,
                 failover_timeout=request["failover_timeout"],
                 consistency=request["consistency"],
             )
+            connections[identifier] = await finish(opening)
         case "execute":
-            cursor = connections[identifier].execute(request["sql"], [*map(decode, request["values"])])
+            cursor = await finish(connections[identifier].execute(request["sql"], [*map(decode, request["values"])]))
             return {
                 "columns": [column[0] for column in cursor.description or ()],
-                "rows": [[*map(encode, row)] for row in cursor.fetchall()],
+                "rows": [[*map(encode, row)] for row in await finish(cursor.fetchall())],
                 "changes": cursor.rowcount,
                 "last_rowid": cursor.lastrowid,
             }
         case "execute_many":
             rows = [[*map(decode, row)] for row in request["rows"]]
-            return {"changes": connections[identifier].executemany(request["sql"], rows).rowcount}
+            return {"changes": (await finish(connections[identifier].executemany(request["sql"], rows))).rowcount}
         case "script":
-            connections[identifier].executescript(request["sql"])
+            await finish(connections[identifier].executescript(request["sql"]))
         case "resolve":
-            return {"applied": connections[identifier].resolve(unknown_outcomes[request["writer"]])}
+            return {"applied": await finish(connections[identifier].resolve(unknown_outcomes[request["writer"]]))}
         case "close" if identifier in connections:
-            connections.pop(identifier).close()
+            await finish(connections.pop(identifier).close())
     return {}
 
 
-def respond(request: dict[str, Any]) -> dict[str, object]:
+async def respond(request: dict[str, Any]) -> dict[str, object]:
     try:
-        return run(request)
+        return await run(request)
     except sqlite3.Error as error:
         kind = "transaction_lost" if isinstance(error, graft.TransactionLostError) else "failed"
         if isinstance(error, graft.UnknownOutcomeError):
@@ -79,6 +91,10 @@ def respond(request: dict[str, Any]) -> dict[str, object]:
         return {"error": kind, "code": vars(error).get("sqlite_errorcode"), "message": str(error)}
 
 
-if __name__ == "__main__":
+async def serve() -> None:
     for line in sys.stdin.buffer:
-        print(json.dumps(respond(json.loads(line))), flush=True)
+        print(json.dumps(await respond(json.loads(line))), flush=True)
+
+
+if __name__ == "__main__":
+    asyncio.run(serve())

@@ -41,9 +41,14 @@ def test_the_module_names_the_servers_version_of_sqlite(db: graft.Connection) ->
     assert db.execute("SELECT sqlite_version()").fetchone() == (graft.sqlite_version,)
 
 
-def test_a_callback_in_sql_is_refused_with_an_alternative(db: graft.Connection) -> None:
-    with pytest.raises(sqlite3.NotSupportedError, match="extension"):
-        db.create_function("twice", 1, lambda n: 2 * n)
+def test_a_callback_is_refused_with_an_alternative(db: graft.Connection) -> None:
+    with pytest.raises(sqlite3.NotSupportedError, match="table permissions"):
+        db.set_authorizer(print)
+
+
+def test_a_database_in_an_option_is_pointed_to_the_path() -> None:
+    with pytest.raises(sqlite3.OperationalError, match="belongs in the path"):
+        graft.connect("graft://127.0.0.1?database=shop")
 
 
 def test_the_check_of_foreign_keys_names_the_option_that_turns_them_on(db: graft.Connection, url: str) -> None:

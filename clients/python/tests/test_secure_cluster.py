@@ -78,7 +78,8 @@ def test_an_account_with_table_permissions_is_told_to_turn_foreign_keys_on(secur
         ("graft://:{token}@localhost:{port}?ca={ca}", "Hostname mismatch"),
         ("graft://127.0.0.1:{port}", "unable to open database.*tls"),
         ("graft://127.0.0.1:{port}?ca={ca}", "authentication"),
-        ("graft://:wrong@127.0.0.1:{port}?ca={ca}", "invalid username, password or token"),
+        ("graft://:wrong@127.0.0.1:{port}?ca={ca}", "invalid username, password or token for the default database"),
+        ("graft://:wrong@127.0.0.1:{port}/shpo?ca={ca}", "invalid username, password or token for the database shpo"),
     ],
 )
 def test_a_connection_needs_a_trusted_certificate_and_credentials(secure: SecureNode, url: str, message: str) -> None:
@@ -131,7 +132,7 @@ def test_the_installed_package_runs_the_pages_examples(secure: SecureNode, sourc
     run(sys.executable, "-m", "pip", "--isolated", "--python", python, "install", "--no-index", package)
     page = (ROOT / "docs/server/python.md").read_text("utf-8")
     page = re.sub(r"node\d:8080", secure.host, page)
-    first, retrying, engine = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    first, retrying, engine, asynchronous, async_engine = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     [output] = re.findall(r"```text\n(.*?)```", page, re.DOTALL)
     shutil.copy(secure.ca, tmp_path)
     with closing(graft.connect(f"graft://{secure.host}", token=secure.token, ca=secure.ca)) as admin:
@@ -140,8 +141,23 @@ def test_the_installed_package_runs_the_pages_examples(secure: SecureNode, sourc
 
     assert run(python, "-c", first, cwd=tmp_path, env=environment) == output
 
+    guide = (ROOT / "docs/operations/three-machines.md").read_text("utf-8")
+    [connect] = re.findall(r"```python\n(.*?)```", re.sub(r"10\.0\.0\.\d:8080", secure.host, guide), re.DOTALL)
+    (tmp_path / "app.token").write_text(f"{secure.token}\n")
+    run(python, "-c", f"import graft\n{connect}db.execute('SELECT * FROM account')", cwd=tmp_path, env=environment)
+
     # SQLAlchemy comes from the tests' own environment, and finds the dialect through the package's entry point.
     [library] = [path for path in sys.path if Path(path, "sqlalchemy").is_dir()]
     check = "print(*engine.connect().exec_driver_sql('SELECT cents FROM account ORDER BY name').scalars())"
     program = f"import sys; sys.path.append({library!r})\n{first}\n{retrying}\n{engine}\n{check}"
     assert run(python, "-c", program, cwd=tmp_path, env=environment).endswith("300 700\n")
+
+    check = """
+async def check():
+    async with async_engine.connect() as connection:
+        print(await connection.scalar(sqlalchemy.text("SELECT count(*) FROM account")))
+asyncio.run(check())
+"""
+    program = f"import os, sys, sqlalchemy\n{asynchronous}\n{async_engine}\n{check}"
+    environment["PYTHONPATH"] = library
+    assert run(python, "-c", program, cwd=tmp_path, env=environment) == "('ann', 300)\n('bob', 705)\n2\n"

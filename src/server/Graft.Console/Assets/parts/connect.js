@@ -21,6 +21,7 @@ export function connections(nodes, { page, usesTls, privateCa, needsLogin }, dat
   const tls = privateCa ? ';Certificate Authority=ca.pem' : usesTls ? ';TLS=True' : '';
   const options = privateCa ? '?ca=ca.pem' : usesTls ? '?tls=true' : '';
   const url = `graft://${hosts.join(',')}${database ? `/${database}` : ''}${options}`;
+  const connect = `connect(${JSON.stringify(url)}${needsLogin ? ', token="TOKEN"' : ''})`;
   // A page on another port comes from a proxy, which has its own certificate.
   const needsCa = privateCa && protocol === 'https:' && hosts.some(host => host?.endsWith(`:${port || 443}`));
   const flags = `${needsCa ? '--cacert ca.pem ' : ''}${needsLogin ? "-H 'Authorization: Bearer TOKEN' " : ''}`;
@@ -28,7 +29,8 @@ export function connections(nodes, { page, usesTls, privateCa, needsLogin }, dat
   const trust = needsCa ? [['Node.js', 'export NODE_EXTRA_CA_CERTS=ca.pem']] : [];
   return [
     ['.NET', `${target}${tls}${needsLogin ? ';Token=TOKEN' : ''}`],
-    ['Python', `graft.connect(${JSON.stringify(url)}${needsLogin ? ', token="TOKEN"' : ''})`],
+    ['Python', `graft.${connect}`],
+    ['asyncio', `await graft.aio.${connect}`],
     ['libSQL', pathname === '/' ? origin : base],
     ...trust,
     ['HTTP', `curl ${flags}-d '["SELECT 1"]' '${base}db/query'`],

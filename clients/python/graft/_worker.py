@@ -1,0 +1,180 @@
+"""Runs the blocking calls of an asyncio connection on a thread, and records what became of a canceled one."""
+
+import asyncio
+import os
+import sqlite3
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from queue import SimpleQueue
+from typing import Any
+
+from ._errors import ERROR, INTERRUPT, PartialWriteError, UnknownOutcomeError, sqlite_error, with_code
+from ._executor import Executor
+from ._waits import Interrupted, allow_interruption
+
+
+class Call:
+    """A function for the worker thread. A task never waits for a call that it has canceled."""
+
+    result: Any = None
+    error: BaseException | None = None
+    future: asyncio.Future[None] | None = None
+    is_finished = False
+    is_interrupted = False
+    _is_canceled = False
+    _commits = 0
+    _left_transaction_open = False
+
+    def __init__(
+        self, function: Callable[[], object], executor: Executor | None = None, *, is_interruptible: bool = False
+    ) -> None:
+        """A call that is canceled at any point ends the transaction of `executor`, if one is given."""
+        self.is_interruptible = is_interruptible
+        self._function = function
+        self._executor = executor
+
+    def run(self) -> None:
+        executor = self._executor
+        commits = executor.commits if executor else 0
+        try:
+            if self.is_interrupted:
+                raise Interrupted
+            self.result = self._function()
+        except BaseException as error:
+            self.error = error
+        if executor:
+            self._commits = executor.commits - commits
+            self._left_transaction_open = executor.has_begun
+        # The function may refer to a canceled call, and so to its result.
+        self._function, self.is_finished = bool, True
+
+    def cancel(self) -> None:
+        self._is_canceled, self.is_interrupted = True, self.is_interruptible
+
+    def clean_up(self) -> None:
+        """Ends the transaction if the call was canceled. The task doesn't know whether its statement has run."""
+        if self._is_canceled and self._left_transaction_open and self._executor:
+            executor, self._executor = self._executor, None
+            executor.abort("one of its calls was canceled")
+
+    def take_result(self) -> Any:
+        if self.error is None:
+            return self.result
+        try:
+            if isinstance(self.error, Interrupted):
+                raise self.error.__cause__ or sqlite_error(INTERRUPT, "interrupted")
+            raise self.error
+        finally:
+            # The traceback refers to this call, and the cycle would keep the connection alive.
+            self.error = None
+
+    def find_outcome(self) -> bool | UnknownOutcomeError:
+        """Returns whether the finished call has committed, or the error with which the cluster can be asked."""
+        error = self.error.__cause__ if isinstance(self.error, Interrupted) else self.error
+        if isinstance(error, UnknownOutcomeError):
+            return error
+        if isinstance(error, PartialWriteError) or (error and self._commits):
+            raise error
+        if self._commits and (self.error or self._left_transaction_open):
+            partial = PartialWriteError(f"the first {self._commits} parts were committed, and the others were not")
+            partial.completed = self._commits
+            raise with_code(partial, ERROR)
+        return self._commits > 0
+
+
+class CanceledCallError(Exception):
+    """The `__cause__` of the `CancelledError` of a call."""
+
+    def __init__(self, call: Call) -> None:
+        super().__init__("a canceled write or commit may have been applied; Connection.resolve() finds out")
+        self.call = call
+
+
+class Worker:
+    """A thread that runs calls in the order of their submission."""
+
+    _clean_up: Call | None
+
+    def __init__(self) -> None:
+        self.is_stopped = False
+        self._start()
+
+    @property
+    def is_idle(self) -> bool:
+        return self._finished == self._submitted and not self.is_stopped
+
+    @property
+    def is_cleaning_up(self) -> bool:
+        """Whether the effect of a canceled call on the transaction is still open."""
+        return self._clean_up is not None and not self._clean_up.is_finished
+
+    async def run(self, call: Call, *, is_last: bool = False) -> Any:
+        future = call.future = asyncio.get_running_loop().create_future()
+        self.submit(call)
+        if is_last:
+            self.stop()
+        try:
+            await future
+        except asyncio.CancelledError as error:
+            call.cancel()
+            # The thread may have finished the call just before the cancellation.
+            if not self.is_stopped:
+                self._clean_up = Call(call.clean_up)
+                self.submit(self._clean_up)
+            raise error from CanceledCallError(call)
+        return call.take_result()
+
+    def submit(self, call: Call) -> None:
+        if self.is_stopped:
+            raise sqlite3.ProgrammingError("Cannot operate on a closed database.")
+        # A forked child has none of its parent's threads.
+        if self._process != os.getpid():
+            self._start()
+        self._submitted += 1
+        self._calls.put(call)
+
+    def interrupt(self) -> None:
+        """Interrupts the running call, if any."""
+        if call := self._current:
+            call.is_interrupted = call.is_interruptible
+
+    def stop(self, last: Call | None = None) -> None:
+        """Ends the thread after the submitted calls, and after `last`. Safe in a finalizer."""
+        self.is_stopped = True
+        self._calls.put(last)
+        self._calls.put(None)
+
+    def _start(self) -> None:
+        self._process = os.getpid()
+        self._calls: SimpleQueue[Call | None] = SimpleQueue()
+        self._current: Call | None = None
+        self._clean_up = None
+        self._submitted = self._finished = 0
+        # A connection that was never closed must not keep the program from exiting.
+        threading.Thread(target=self._serve, name="graft", daemon=True).start()
+
+    def _serve(self) -> None:
+        allow_interruption(lambda: self._current is not None and self._current.is_interrupted)
+        while self._run_next():
+            pass
+
+    def _run_next(self) -> bool:
+        if (call := self._calls.get()) is None:
+            return False
+        self._current = call
+        call.run()
+        self._current = None
+        # Another task's commit may be next in the queue.
+        Call(call.clean_up).run()
+        self._finished += 1
+        if future := call.future:
+            # The loop may have been closed.
+            with suppress(RuntimeError):
+                future.get_loop().call_soon_threadsafe(_wake, future)
+        return True
+
+
+def _wake(future: asyncio.Future[None]) -> None:
+    if not future.done():
+        future.set_result(None)
