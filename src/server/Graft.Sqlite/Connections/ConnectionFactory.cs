@@ -202,6 +202,11 @@ internal sealed unsafe class ConnectionFactory : IDisposable
         SqliteConnection connection = OpenBare(path, flags, vfs);
         try
         {
+            if (Rules.HasDjangoFunctions)
+            {
+                DjangoFunctions.Register(connection);
+            }
+
             Extensions.AddTo(connection);
             return connection;
         }

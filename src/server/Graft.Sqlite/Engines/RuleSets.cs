@@ -249,6 +249,7 @@ internal static class RuleSets
         HasCommitHandles = true,
         HasClientFunctions = true,
         ExplainsUnsafePragmas = true,
+        HasDjangoFunctions = true,
     };
 
     /// <summary>

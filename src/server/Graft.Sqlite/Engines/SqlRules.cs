@@ -495,6 +495,9 @@ internal sealed record SqlRules
     /// <summary>The error for a pragma that can invalidate rows or indexes gives that reason.</summary>
     public bool ExplainsUnsafePragmas { get; init; }
 
+    /// <summary>Statements and schemas can call the <see cref="DjangoFunctions"/>. Earlier sets lack them.</summary>
+    public bool HasDjangoFunctions { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

@@ -42,6 +42,7 @@ internal sealed class BuiltInNames
         using (connection)
         {
             functions.Vectors = new VectorSearch(connection);
+            DjangoFunctions.Register(connection);
             _names.UnionWith(TableShape.Column(connection, Query));
             _collations = TableShape.Column(connection, CollationQuery);
         }

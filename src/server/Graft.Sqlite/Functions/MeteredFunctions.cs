@@ -74,6 +74,7 @@ internal sealed unsafe partial class MeteredFunctions : IDisposable
         (_connection, _original, Errors) = (connection, original, errors);
         SqliteLibrary library = connection.Library;
         _anyLibrary ??= library;
+        connection.TryPay = TryPay;
         Recorded = new RecordedFunctionResults(library);
         _strings = new StringFunctions(library);
         _self = GCHandle.Alloc(this);

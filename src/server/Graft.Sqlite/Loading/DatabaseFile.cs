@@ -49,6 +49,8 @@ internal sealed class DatabaseFile : IDisposable
                 vfs: null
             );
 
+            DjangoFunctions.Register(connection);
+
             // Don't trust a foreign schema to call functions. The SELECT is the first read of the file.
             connection.Execute(
                 "PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; PRAGMA busy_timeout=5000; "
@@ -130,6 +132,7 @@ internal sealed class DatabaseFile : IDisposable
             // D1 doesn't turn them off, and may fill a table before it creates the referenced table.
             connection.Execute("PRAGMA foreign_keys=OFF");
             connection.TimeZone = timeZone;
+            DjangoFunctions.Register(connection);
             extensions?.AddTo(connection);
             using var vectors = new VectorSearch(connection);
             using var uuids = new UuidFunctions(connection);
@@ -267,6 +270,7 @@ internal sealed class DatabaseFile : IDisposable
             copy.Execute("PRAGMA journal_mode=DELETE");
             try
             {
+                DjangoFunctions.Register(copy);
                 _connection.Extensions.AddTo(copy);
                 LibsqlIndexes.ConvertAndShrink(copy);
                 IndexRepair.FindReason(copy, RuleSets.Newest, SqlErrors.Standard, builds: true, out _, warnings);

@@ -44,6 +44,9 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <summary>The flag that a writer's progress handler checks; null if the connection is never stopped.</summary>
     internal StopFlag? Stop { get; set; }
 
+    /// <summary>Charges the running statement, and returns whether it may continue; null if unlimited.</summary>
+    internal Func<long, bool>? TryPay { get; set; }
+
     /// <summary>Whether a statement has used local time.</summary>
     internal bool HasUsedLocalTime { get; set; }
 

@@ -89,6 +89,7 @@ internal sealed class UndoPlanner
             using SqliteConnection before = UndoDatabase.Open(library, request.Before);
             List<DumpedTable> tables = DumpedTable.ParentsFirst(before, DumpedTable.ReadAll(before));
             using SqliteConnection copy = UndoDatabase.Open(library, request.Current);
+            DjangoFunctions.Register(copy);
             request.Extensions.AddTo(copy);
             var database = new UndoDatabase(copy, request.BytesMax, cancellationToken);
             database.Execute(
