@@ -138,12 +138,15 @@ prepare() {
       project=$root/tests/Graft.EndToEnd.Tests/$1
       cached "$1-$(git hash-object "$project/package-lock.json")" install_npm "$project"
       ;;
-    # The oldest and newest versions of Python and SQLAlchemy that the driver is tested with.
+    # The oldest and newest versions of Python, SQLAlchemy and Django that the driver is tested with.
     python)
-      cached python-3.10-sqlalchemy-2.0.50-ruff-0.16.9-mypy-1.20.0 install_conda python=3.10 pip pytest=9.0.3 \
-        sqlalchemy=2.0.50 alembic=1.18.4 ruff=0.16.9 mypy=1.20.0
+      cached python-3.10-sqlalchemy-2.0.50-django-5.2.9-ruff-0.16.9-mypy-1.20.0 install_conda python=3.10 pip \
+        pytest=9.0.3 sqlalchemy=2.0.50 alembic=1.18.4 django=5.2.9 ruff=0.16.9 mypy=1.20.0
       ;;
-    python-latest) cached python-3.13-sqlalchemy-2.1.4 install_conda python=3.13 pytest=9.0.3 sqlalchemy=2.1.4 ;;
+    python-latest)
+      cached python-3.13-sqlalchemy-2.1.4-django-6.0.3 install_conda python=3.13 pytest=9.0.3 sqlalchemy=2.1.4 \
+        django=6.0.3
+      ;;
     cpython-tests)
       install_debian python3.11
       cached "$1" unpack_cpython_tests

@@ -17,13 +17,15 @@ _METADATA = """\
 Metadata-Version: 2.1
 Name: graft-sqlite
 Version: {version}
-Summary: A DB-API 2.0 driver and SQLAlchemy dialect for Graft, the highly available SQLite server
+Summary: A DB-API 2.0 driver, SQLAlchemy dialect and Django backend for Graft, the highly available SQLite server
 License: MIT
 Classifier: Topic :: Database :: Front-Ends
 Classifier: Typing :: Typed
 Requires-Python: >=3.10
 Provides-Extra: sqlalchemy
 Requires-Dist: SQLAlchemy>=2.0; extra == "sqlalchemy"
+Provides-Extra: django
+Requires-Dist: Django>=5.2; extra == "django"
 """
 _WHEEL = "Wheel-Version: 1.0\nGenerator: graft\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 _ENTRY_POINTS = """\
@@ -44,8 +46,8 @@ def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
 def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
     [version] = re.findall("<VersionPrefix>(.*)<", (_REPOSITORY / "Directory.Build.props").read_text("utf-8"))
     info = f"graft_sqlite-{version}.dist-info"
-    sources = sorted([*_PROJECT.glob("graft/*.py"), _PROJECT / "graft/py.typed"])
-    files = {f"graft/{path.name}": path.read_bytes() for path in sources} | {
+    sources = sorted([*_PROJECT.glob("graft/**/*.py"), _PROJECT / "graft/py.typed"])
+    files = {path.relative_to(_PROJECT).as_posix(): path.read_bytes() for path in sources} | {
         f"{info}/LICENSE": (_REPOSITORY / "LICENSE").read_bytes(),
         f"{info}/METADATA": _METADATA.format(version=version).encode(),
         f"{info}/WHEEL": _WHEEL.encode(),

@@ -14,7 +14,7 @@ from typing import Any
 from urllib.parse import quote
 
 import pytest
-from cluster import ROOT, Cluster, prepared, run
+from cluster import HANG_LIMIT, PROGRAM, ROOT, Cluster, prepared, run
 
 import graft
 
@@ -161,3 +161,27 @@ asyncio.run(check())
     program = f"import os, sys, sqlalchemy\n{asynchronous}\n{async_engine}\n{check}"
     environment["PYTHONPATH"] = library
     assert run(python, "-c", program, cwd=tmp_path, env=environment) == "('ann', 300)\n('bob', 705)\n2\n"
+
+
+def test_a_django_site_runs_with_the_wheel_and_the_pages_settings(secure: SecureNode, tmp_path: Path) -> None:
+    page = re.sub(r"node\d:8080", secure.host, (ROOT / "docs/server/django.md").read_text("utf-8"))
+    [settings] = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
+    (tmp_path / "settings.py").write_text(f"{settings}INSTALLED_APPS = ['django.contrib.contenttypes']\n")
+    shutil.copy(secure.ca, tmp_path)
+    (tmp_path / "graft").write_text(f'#!/bin/sh\nexec {"dotnet " * PROGRAM.endswith(".dll")}"{PROGRAM}" "$@"\n')
+    (tmp_path / "graft").chmod(0o755)
+    environment = {name: value for name, value in os.environ.items() if name.startswith("DOTNET_")} | {
+        "DJANGO_SETTINGS_MODULE": "settings",
+        "GRAFT_CONFIG": "none",
+        "GRAFT_TIMEOUT": f"{HANG_LIMIT:.0f}s",
+        "GRAFT_TOKEN": secure.token,
+        "PATH": f"{tmp_path}{os.pathsep}{os.environ['PATH']}",
+        "PYTHONPATH": str(prepared("wheel")),
+    }
+    options = {"cwd": tmp_path, "env": environment}
+    run(tmp_path / "graft", "database", "create", "shop", "-c", secure.host, "--ca", "ca.pem", **options)
+
+    run(sys.executable, "-m", "django", "migrate", **options)
+
+    query = "SELECT model FROM django_content_type"
+    assert "contenttype" in run(sys.executable, "-m", "django", "dbshell", "--", query, **options)

@@ -206,6 +206,10 @@ test('HTTP clients connect through the proxy, and drivers to the nodes that stor
     ['.NET', 'Host=a:1,c:1;TLS=True;Token=TOKEN'],
     ['Python', 'graft.connect("graft://a:1,c:1?tls=true", token="TOKEN")'],
     ['asyncio', 'await graft.aio.connect("graft://a:1,c:1?tls=true", token="TOKEN")'],
+    [
+      'Django',
+      '"ENGINE": "graft.django", "HOST": "a:1,c:1", "NAME": "default", "OPTIONS": {"tls": True, "token": "TOKEN"}',
+    ],
     ['libSQL', 'https://example.com/graft/'],
     ['HTTP', `curl -H 'Authorization: Bearer TOKEN' -d '["SELECT 1"]' 'https://example.com/graft/db/query'`],
   ]);
@@ -217,8 +221,8 @@ test('Clients trust a private CA, unless they connect through a proxy', () => {
       .filter(([, text]) => text.includes('ca.pem'))
       .map(([client]) => client);
 
-  assert.deepEqual(lines('https://a:1/ui/'), ['.NET', 'Python', 'asyncio', 'Node.js', 'HTTP']);
-  assert.deepEqual(lines('https://example.com/ui/'), ['.NET', 'Python', 'asyncio']);
+  assert.deepEqual(lines('https://a:1/ui/'), ['.NET', 'Python', 'asyncio', 'Django', 'Node.js', 'HTTP']);
+  assert.deepEqual(lines('https://example.com/ui/'), ['.NET', 'Python', 'asyncio', 'Django']);
 });
 
 test('A membership change lists the members by name', () => {

@@ -22,6 +22,8 @@ export function connections(nodes, { page, usesTls, privateCa, needsLogin }, dat
   const options = privateCa ? '?ca=ca.pem' : usesTls ? '?tls=true' : '';
   const url = `graft://${hosts.join(',')}${database ? `/${database}` : ''}${options}`;
   const connect = `connect(${JSON.stringify(url)}${needsLogin ? ', token="TOKEN"' : ''})`;
+  const access = [privateCa ? '"ca": "ca.pem"' : usesTls && '"tls": True', needsLogin && '"token": "TOKEN"'];
+  const django = `"NAME": "${database || 'default'}", "OPTIONS": {${access.filter(Boolean).join(', ')}}`;
   // A page on another port comes from a proxy, which has its own certificate.
   const needsCa = privateCa && protocol === 'https:' && hosts.some(host => host?.endsWith(`:${port || 443}`));
   const flags = `${needsCa ? '--cacert ca.pem ' : ''}${needsLogin ? "-H 'Authorization: Bearer TOKEN' " : ''}`;
@@ -31,6 +33,7 @@ export function connections(nodes, { page, usesTls, privateCa, needsLogin }, dat
     ['.NET', `${target}${tls}${needsLogin ? ';Token=TOKEN' : ''}`],
     ['Python', `graft.${connect}`],
     ['asyncio', `await graft.aio.${connect}`],
+    ['Django', `"ENGINE": "graft.django", "HOST": ${JSON.stringify(hosts.join(','))}, ${django}`],
     ['libSQL', pathname === '/' ? origin : base],
     ...trust,
     ['HTTP', `curl ${flags}-d '["SELECT 1"]' '${base}db/query'`],
