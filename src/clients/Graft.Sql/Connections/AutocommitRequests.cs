@@ -22,7 +22,7 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
             memory.Accept(prepared, response.First);
         }
 
-        if (response is null || NeedsWriter(statements, response))
+        if (response is null || (!options.HasFlag(ExecutionOptions.ReadOnly) && NeedsWriter(statements, response)))
         {
             await (response?.DiscardAsync() ?? default);
             bool mayFork = !options.HasFlag(ExecutionOptions.Immediate) && MayFork(statements);

@@ -19,4 +19,7 @@ internal enum ExecutionOptions
 
     /// <summary>The statements follow <c>BEGIN IMMEDIATE</c>, so even temporary writes wait for the lock.</summary>
     Immediate = 8,
+
+    /// <summary>Outside a transaction, a query that turns out to write fails, and isn't repeated as a write.</summary>
+    ReadOnly = 16,
 }

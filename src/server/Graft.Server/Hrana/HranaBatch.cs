@@ -35,9 +35,21 @@ internal static class HranaBatch
         connection.IsClosing &= steps.Count == 1;
         int guardedFrom = FindFirstGuarded(connection, steps);
         var done = new List<bool?>();
-        foreach ((HranaCondition? condition, HranaStatement statement) in steps)
+        var writes = new JoinedWrites(connection, steps);
+        while (done.Count < steps.Count)
         {
             connection.MayClose = done.Count >= guardedFrom;
+            if (!isFull() && await writes.TryRunAsync(done, cancellation) is { } joined)
+            {
+                foreach (StepOutcome each in joined)
+                {
+                    yield return each;
+                }
+
+                continue;
+            }
+
+            (HranaCondition? condition, HranaStatement statement) = steps[done.Count];
             StepOutcome outcome =
                 condition?.Holds(done, connection.IsAutocommit) == false ? default
                 : isFull() && MayReturnRows(statement)
@@ -60,7 +72,7 @@ internal static class HranaBatch
     {
         if (await TryRunKnownAsync(connection, steps, cancellation) is { } outcomes)
         {
-            foreach (HranaEntry entry in outcomes.SelectMany(static (outcome, step) => HranaEntry.Of(step, outcome)))
+            foreach (HranaEntry entry in HranaEntry.Of(0, outcomes))
             {
                 yield return entry;
             }
@@ -70,12 +82,23 @@ internal static class HranaBatch
 
         int guardedFrom = FindFirstGuarded(connection, steps);
         var done = new List<bool?>();
-        for (int step = 0; step < steps.Count; step++)
+        var writes = new JoinedWrites(connection, steps);
+        for (int step = 0; step < steps.Count; step = done.Count)
         {
+            connection.MayClose = step >= guardedFrom;
+            if (await writes.TryRunAsync(done, cancellation) is { } joined)
+            {
+                foreach (HranaEntry entry in HranaEntry.Of(step, joined))
+                {
+                    yield return entry;
+                }
+
+                continue;
+            }
+
             (HranaCondition? condition, HranaStatement statement) = steps[step];
             bool runs = condition?.Holds(done, connection.IsAutocommit) != false;
             done.Add(null);
-            connection.MayClose = step >= guardedFrom;
             if (runs)
             {
                 await foreach (HranaEntry entry in StreamAsync(connection, step, statement, cancellation))
@@ -182,8 +205,7 @@ internal static class HranaBatch
             ? TemporaryUses.FindLast(steps.Select(static step => step.Statement.Text.Sql.GetValueOrDefault()))
             : steps.Count;
 
-    // Returns null if the batch needn't run as one request, or a transaction's result exceeds the limit for one
-    // request. The steps then run one by one.
+    // Returns null if the batch needn't or can't run as one request. The steps then run one by one.
     private static async ValueTask<StepOutcome[]?> TryRunKnownAsync(
         ISqlConnection connection,
         IReadOnlyList<HranaStep> steps,

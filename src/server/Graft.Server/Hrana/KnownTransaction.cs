@@ -20,6 +20,7 @@ internal sealed class KnownTransaction
     // first, otherwise zero.
     private int _begin;
     private int _commit;
+    private TransactionMode _mode;
 
     private KnownTransaction(IReadOnlyList<HranaStep> steps) => _steps = steps;
 
@@ -36,8 +37,8 @@ internal sealed class KnownTransaction
 
     /// <summary>Runs the transaction.</summary>
     /// <returns>
-    /// The outcome of each step, or null if the result exceeds the limit for one request. In that case the transaction
-    /// had no effect.
+    /// The outcome of each step, or null if the result exceeds the limit for one request or a read-only transaction
+    /// failed. In these cases the transaction had no effect.
     /// </returns>
     internal async ValueTask<StepOutcome[]?> RunAsync(ISqlConnection connection, CancellationToken cancellation)
     {
@@ -49,9 +50,8 @@ internal sealed class KnownTransaction
             return outcomes;
         }
 
-        bool isImmediate = StatementInfo.Of(TextOf(_begin)).Mode == TransactionMode.Immediate;
-        SqlAnswer answer = await connection.ExecuteAsOneAsync(_statements, isImmediate, cancellation);
-        if (answer.FirstFailure?.Code == TooBig)
+        SqlAnswer answer = await connection.ExecuteAsOneAsync(_statements, _mode, cancellation);
+        if (answer.FirstFailure is { } failure && (failure.Code == TooBig || _mode == TransactionMode.ReadOnly))
         {
             return null;
         }
@@ -105,9 +105,10 @@ internal sealed class KnownTransaction
             first = StatementScan.Of(TextOf(1));
         }
 
-        // Leave a read-only transaction to the interactive path, which rejects writes.
+        _mode = first.Info.Mode;
         if (
-            first is not { Info: { Kind: StatementKind.Begin, Mode: not TransactionMode.ReadOnly }, Count: 1 }
+            first is not { Info.Kind: StatementKind.Begin, Count: 1 }
+            || (_mode == TransactionMode.ReadOnly && _begin > 0)
             || _steps[_begin].Condition is not null
         )
         {
@@ -136,6 +137,12 @@ internal sealed class KnownTransaction
             if (new ConnectionStatement(statement, scan.Info).RunsAlone)
             {
                 return scan.Info.Kind == StatementKind.Commit && HasExpectedEnding();
+            }
+
+            // The interactive path rejects a read-only transaction's writes, except those to temporary objects.
+            if (_mode == TransactionMode.ReadOnly && scan.Info.Kind != StatementKind.Read)
+            {
+                return false;
             }
 
             _statements.Add(statement);

@@ -25,6 +25,9 @@ internal sealed class StatementScan
     /// <summary>The classification of the first statement.</summary>
     internal StatementInfo Info { get; }
 
+    /// <summary>Whether the first statement contains the keyword <c>RETURNING</c>.</summary>
+    internal bool HasReturning { get; private set; }
+
     /// <summary>The highest parameter number.</summary>
     internal int ParameterCount { get; private set; }
 
@@ -59,6 +62,7 @@ internal sealed class StatementScan
         var tokens = new SqlCursor(statement);
         while (tokens.Next())
         {
+            HasReturning |= tokens.Is("RETURNING"u8);
             if (tokens.Kind == SqlTokenKind.Parameter)
             {
                 ReadParameter(tokens.Text);

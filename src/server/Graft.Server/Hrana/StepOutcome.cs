@@ -39,8 +39,11 @@ internal readonly record struct HranaEntry(int Step, StepOutcome Outcome, int Ro
     /// <summary>Whether this is the last entry of its step.</summary>
     internal bool IsLast => Row == End;
 
-    /// <summary>Returns the entries of a step, or none if it was skipped.</summary>
-    internal static IEnumerable<HranaEntry> Of(int step, StepOutcome outcome)
+    /// <summary>Returns the entries of consecutive steps. A skipped step has none.</summary>
+    internal static IEnumerable<HranaEntry> Of(int firstStep, StepOutcome[] outcomes) =>
+        outcomes.SelectMany((outcome, offset) => Of(firstStep + offset, outcome));
+
+    private static IEnumerable<HranaEntry> Of(int step, StepOutcome outcome)
     {
         if (outcome.Result is not null)
         {

@@ -55,7 +55,7 @@ internal static class TemporaryBatch
         var outcomes = new StepOutcome[steps.Count];
         try
         {
-            SqlAnswer answer = await connection.ExecuteAsOneAsync(statements, isImmediate: false, cancellation);
+            SqlAnswer answer = await connection.ExecuteAsOneAsync(statements, TransactionMode.Deferred, cancellation);
             if (answer.FirstFailure is { } failure)
             {
                 outcomes.AsSpan().Fill(StepOutcome.Failed(HranaError.Of(failure)));

@@ -45,13 +45,13 @@ internal interface ISqlConnection : IAsyncDisposable
 
     /// <summary>Runs statements as one non-interactive transaction, which never conflicts with others.</summary>
     /// <param name="statements">The statements, without <c>BEGIN</c> and <c>COMMIT</c>.</param>
-    /// <param name="isImmediate">Whether the transaction began with <c>BEGIN IMMEDIATE</c>.</param>
+    /// <param name="mode">The mode of <c>BEGIN</c>. A read-only transaction must contain only queries.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
     /// <returns>Their results. If one is a <see cref="SqlFailure"/>, none of the statements took effect.</returns>
     /// <exception cref="InvalidOperationException">A transaction is open.</exception>
     ValueTask<SqlAnswer> ExecuteAsOneAsync(
         IReadOnlyList<SqlStatement> statements,
-        bool isImmediate,
+        TransactionMode mode,
         CancellationToken cancellation
     );
 

@@ -96,7 +96,7 @@ internal sealed class LibsqlConnection(
 
     public async ValueTask<SqlAnswer> ExecuteAsOneAsync(
         IReadOnlyList<SqlStatement> statements,
-        bool isImmediate,
+        TransactionMode mode,
         CancellationToken cancellation
     )
     {
@@ -107,9 +107,15 @@ internal sealed class LibsqlConnection(
 
         (Memory.Future, Memory.MayEnd) = (AfterRequest, MayClose);
         PragmaFlags keys = Memory.Pragmas & PragmaFlags.ForeignKeysOff;
+        ExecutionOptions options = mode switch
+        {
+            TransactionMode.Immediate => ExecutionOptions.Immediate,
+            TransactionMode.ReadOnly => ExecutionOptions.ReadOnly,
+            _ => ExecutionOptions.None,
+        };
         SqlResponse response = await RunAsync(
             await PrepareAsync(statements, cancellation),
-            ExecutionOptions.Atomic | (isImmediate ? ExecutionOptions.Immediate : ExecutionOptions.None),
+            ExecutionOptions.Atomic | options,
             cancellation
         );
 

@@ -31,6 +31,11 @@ public sealed class HranaBatchTests : IAsyncDisposable
         "ok ok ok ok - ok"
     )]
     [InlineData("BEGIN | 0:COMMIT | !1:ROLLBACK", "", "ok ok -")]
+    [InlineData(
+        "BEGIN TRANSACTION READONLY | 0&:SELECT 1 | 1&:SELECT 2 | 2&:COMMIT | !3:ROLLBACK",
+        "as one: SELECT 1; SELECT 2",
+        "ok ok ok ok -"
+    )]
     public async Task A_whole_transaction_is_one_request(string steps, string calls, string outcomes)
     {
         Assert.Equal(outcomes, await RunAsync(steps));
@@ -66,6 +71,54 @@ public sealed class HranaBatchTests : IAsyncDisposable
         Assert.Equal(calls, string.Join(" | ", _connection.Calls));
     }
 
+    [Theory]
+    [InlineData("BEGIN | 0&:INSERT 1 | 1&:UPDATE 2 | DELETE 3", "BEGIN | INSERT 1; UPDATE 2; DELETE 3", "ok ok ok ok")]
+    [InlineData("INSERT 1 | INSERT 2", "INSERT 1 | INSERT 2", "ok ok")]
+    [InlineData(
+        "BEGIN | INSERT 1 | INSERT 2 | SELECT 3 | INSERT 4 | INSERT 5 returning a | INSERT 6 | INSERT ?",
+        "BEGIN | INSERT 1; INSERT 2 | SELECT 3 | INSERT 4 | INSERT 5 returning a | INSERT 6",
+        "ok ok ok ok ok ok ok ARGS_INVALID"
+    )]
+    [InlineData(
+        "BEGIN | INSERT 1 | 1:INSERT 2 | x1:INSERT 3 | 3:INSERT 4",
+        "BEGIN | INSERT 1; INSERT 2",
+        "ok ok ok - -"
+    )]
+    [InlineData(
+        "BEGIN | INSERT 1 | 1:INSERT FAIL | 2:INSERT 3 | INSERT 4 | x2:INSERT 5",
+        "BEGIN | INSERT 1; INSERT FAIL; INSERT 3; INSERT 4 | INSERT 4 | INSERT 5",
+        "ok ok SQLITE_CONSTRAINT - ok ok"
+    )]
+    public async Task Consecutive_writes_of_a_transaction_share_a_request(string steps, string calls, string outcomes)
+    {
+        Assert.Equal(outcomes, await RunAsync(steps));
+        Assert.Equal(calls, string.Join(" | ", _connection.Calls));
+    }
+
+    [Theory]
+    [InlineData(2500, 1, "1000 1000 500")]
+    [InlineData(5, 400_000, "2 2 1")]
+    public async Task A_shared_request_has_a_limited_size(int writes, int bytes, string sizes)
+    {
+        string write = $"INSERT {new string('1', bytes)}";
+
+        await RunAsync(string.Join(" | ", Enumerable.Repeat(write, writes).Prepend("BEGIN")));
+
+        Assert.Equal(sizes, string.Join(' ', _connection.Calls.Skip(1).Select(static call => call.Count(';') + 1)));
+    }
+
+    [Fact]
+    public async Task A_read_only_transaction_that_fails_runs_again_step_by_step()
+    {
+        string outcomes = await RunAsync("BEGIN READONLY | 0:SELECT FAIL | 1:COMMIT | !2:ROLLBACK");
+
+        Assert.Equal("ok SQLITE_CONSTRAINT - ok", outcomes);
+        Assert.Equal(
+            "as one: SELECT FAIL | BEGIN READONLY | SELECT FAIL | ROLLBACK",
+            string.Join(" | ", _connection.Calls)
+        );
+    }
+
     [Fact]
     public async Task A_rejected_transaction_reports_the_error_at_its_commit()
     {
@@ -86,6 +139,7 @@ public sealed class HranaBatchTests : IAsyncDisposable
     [Theory]
     [InlineData("BEGIN | 0:INSERT 1 | 1:COMMIT | !2:ROLLBACK", "0 0 1 1 2 2")]
     [InlineData("FAIL | 0:INSERT 1 | !0:INSERT 2 | x0:INSERT 3 | x1:INSERT 4", "0! 2 2 3 3")]
+    [InlineData("BEGIN | INSERT 1 | 1:INSERT FAIL | 2:INSERT 3 | x2:INSERT 4", "0 0 1 1 2! 4 4")]
     public async Task A_cursor_begins_and_ends_each_step_that_runs(string steps, string entries)
     {
         List<string> seen = [];

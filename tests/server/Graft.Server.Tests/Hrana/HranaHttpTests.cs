@@ -52,6 +52,36 @@ public sealed class HranaHttpTests : IAsyncLifetime
         );
     }
 
+    [Theory]
+    [InlineData("INSERT", "3")]
+    [InlineData("INSERT OR ROLLBACK", "0")]
+    public async Task Each_write_of_a_transactions_batch_has_its_own_outcome(string verb, string rows)
+    {
+        await ExecuteAsync("CREATE TABLE t(id INTEGER PRIMARY KEY)");
+        string[] values = ["NULL", "NULL", "last_insert_rowid() + 10", "1", "NULL"];
+        IEnumerable<string> writes = values.Select(
+            (id, at) =>
+                $$"""{"condition":{"step":{{at}},"type":"ok"},"stmt":{"sql":"{{verb}} INTO t VALUES ({{id}})"} }"""
+        );
+        const string Begin = """{"stmt":{"sql":"BEGIN IMMEDIATE"}}""";
+        const string Commit = """{"stmt":{"sql":"COMMIT"}}""";
+        string body = $$$"""{"batch":{"steps":[{{{Begin}}},{{{string.Join(',', writes)}}},{{{Commit}}}]}}""";
+
+        string response = await Client.PostAsync("/v1/batch", body);
+
+        JsonNode batch = JsonNode.Parse(response[response.IndexOf('{', StringComparison.Ordinal)..])!["result"]!;
+        IEnumerable<string> seen = Enumerable
+            .Range(1, values.Length)
+            .Select(step =>
+                batch["step_results"]![step] is { } result
+                    ? $"{result["affected_row_count"]}@{result["last_insert_rowid"]}"
+                    : $"{batch["step_errors"]![step]?["code"] ?? "-"}"
+            );
+        Assert.Equal("1@1 1@2 1@12 SQLITE_CONSTRAINT -", string.Join(' ', seen));
+        JsonNode count = await ExecuteAsync("SELECT count(*) FROM t");
+        Assert.Equal(rows, (string?)count["response"]!["result"]!["rows"]![0]![0]!["value"]);
+    }
+
     /// <summary>libSQL's clients expect the codes of libSQL's own server, which has no extended codes.</summary>
     [Fact]
     public async Task An_error_has_the_code_of_SQLite_and_the_extended_one_beside_it()

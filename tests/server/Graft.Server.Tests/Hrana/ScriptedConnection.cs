@@ -4,7 +4,7 @@ using Graft.Sqlite;
 namespace Graft.Server.Tests;
 
 /// <summary>
-/// A fake connection that records its calls. Statements that begin with FAIL fail; all others change one row.
+/// A fake connection that records its calls. Statements that contain FAIL fail; all others change one row.
 /// </summary>
 internal sealed class ScriptedConnection : ISqlConnection
 {
@@ -36,7 +36,7 @@ internal sealed class ScriptedConnection : ISqlConnection
 
     public ValueTask<SqlAnswer> ExecuteAsOneAsync(
         IReadOnlyList<SqlStatement> statements,
-        bool isImmediate,
+        TransactionMode mode,
         CancellationToken cancellation
     )
     {
@@ -64,7 +64,7 @@ internal sealed class ScriptedConnection : ISqlConnection
         for (int item = 0; item < statements.Count && results.LastOrDefault() is not SqlFailure; item++)
         {
             results.Add(
-                statements[item].Sql.StartsWith("FAIL", StringComparison.Ordinal)
+                statements[item].Sql.Contains("FAIL", StringComparison.Ordinal)
                     ? new SqlFailure(item, Unique, "UNIQUE constraint failed: t.a")
                     : new SqlChange(item, 1, item + 1)
             );

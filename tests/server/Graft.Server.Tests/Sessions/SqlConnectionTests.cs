@@ -160,7 +160,7 @@ public sealed class SqlConnectionTests : IAsyncLifetime
             Text(
                 await _connection.ExecuteAsOneAsync(
                     [new("INSERT INTO t VALUES(1)"), new("INSERT INTO t VALUES(1)")],
-                    isImmediate: false,
+                    TransactionMode.Deferred,
                     Cancellation
                 )
             )
@@ -171,7 +171,7 @@ public sealed class SqlConnectionTests : IAsyncLifetime
             Text(
                 await _connection.ExecuteAsOneAsync(
                     [new("INSERT INTO t VALUES(1)"), new("SELECT count(*) FROM t")],
-                    isImmediate: false,
+                    TransactionMode.Deferred,
                     Cancellation
                 )
             )
