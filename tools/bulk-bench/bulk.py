@@ -145,18 +145,21 @@ def print_row(cells: list[str]) -> None:
     print(f"| {' | '.join(cells)} |", flush=True)
 
 
-def main(options: argparse.Namespace, folder: Path) -> int:
+def main(options: argparse.Namespace, folder: Path, stack: ExitStack) -> int:
     everything = [
         Graft(options.graft, options.data_bench, folder),
         Postgres(options.postgres, options.data_bench, folder),
         Sqlite("sqlite3", options.data_bench, folder),
     ]
     selected = [system for system in everything if system.title.lower() in options.systems]
+
+    # PostgreSQL has no JIT state to reset, and initdb is slow, so its servers outlast the cases.
+    shared = [stack.enter_context(each.start(options.nodes)) if each.is_postgres else each for each in selected]
     failures = 0
     print_row(HEADER)
     print_row(["---", *["---:"] * (len(HEADER) - 1)])
     for name in options.cases:
-        case, systems = CASES[name], selected
+        case, systems = CASES[name], shared
         if (name, options.shape) == ("import", "blobs"):
             print_row([case.title, "skipped: CSV has no blobs"])
             continue
@@ -184,7 +187,7 @@ if __name__ == "__main__":
         del os.environ[variable]
     os.environ["GRAFT_CONFIG"] = "none"
     arguments = parse_options()
-    with tempfile.TemporaryDirectory(prefix="graft-bench-", dir=arguments.dir) as root:
+    with tempfile.TemporaryDirectory(prefix="graft-bench-", dir=arguments.dir) as root, ExitStack() as servers:
         # PostgreSQL may run as another user.
         os.chmod(root, 0o755)
-        sys.exit(main(arguments, Path(root)))
+        sys.exit(main(arguments, Path(root), servers))

@@ -45,7 +45,10 @@ class Database(ABC):
 
     @contextmanager
     def start(self, nodes: int) -> Iterator["Database"]:
-        """Starts servers without data. They stop when their input closes, however this process ends."""
+        """Starts servers unless they are running. They stop when their input closes, however this process ends."""
+        if self.pids:
+            yield self
+            return
         with tempfile.TemporaryDirectory(dir=self.folder) as folder:
             os.chmod(folder, 0o755)
             command = ["dotnet", self.data_bench, "host", self.title.lower(), self.program, folder, str(nodes)]
