@@ -11,9 +11,15 @@ internal sealed class ActionObserver : IWriterObserver
     /// <summary>Also runs for each changed row.</summary>
     internal Action? AtRow { get; set; }
 
-    public bool Observes(LogIndex index) => false;
+    /// <summary>Whether each node executes the entries that it applies again, as an undo does.</summary>
+    internal bool Reexecutes { get; set; }
 
-    public void Missed(LogIndex index, string reason) { }
+    /// <summary>Why such executions didn't reproduce their entries.</summary>
+    internal List<string> Misses { get; } = [];
+
+    public bool Observes(LogIndex index) => Reexecutes;
+
+    public void Missed(LogIndex index, string reason) => Misses.Add(reason);
 
     public bool BeginEntry(LogIndex index, IReadOnlyList<SchemaObject> schema)
     {

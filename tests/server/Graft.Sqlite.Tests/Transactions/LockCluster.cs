@@ -16,10 +16,12 @@ internal static class LockCluster
 
     internal static void Play(
         Func<MemoryCluster, Func<string, SqliteDatabase>, Task> story,
-        Action<MemoryCluster>? prepare = null
+        Action<MemoryCluster>? prepare = null,
+        SqlRules? rules = null,
+        IWriterObserver? observer = null
     ) =>
         ClusterTests.Play(
-            async (world, at) =>
+            async (world, at, _) =>
             {
                 world.FlushTime = static _ => Flush;
                 world.Configure = static (_, options) =>
@@ -38,7 +40,9 @@ internal static class LockCluster
                         + "CREATE TABLE item(id INTEGER PRIMARY KEY AUTOINCREMENT, body)"
                 );
                 await story(world, name => nodes[name]);
-            }
+            },
+            rules: rules,
+            observer: observer
         );
 
     internal static WriteLockStatus StatusOf(SqliteDatabase node) => node.Machine.Transactions.WriteLock!.Status;
