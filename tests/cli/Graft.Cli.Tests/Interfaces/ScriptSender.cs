@@ -139,8 +139,20 @@ internal sealed class ScriptSender(string address, string database) : IDisposabl
     /// <summary>Passes each string to <c>executescript</c>, and each array to <c>execute</c>.</summary>
     internal async Task<bool> SendPythonAsync(JsonArray items)
     {
+        (_, string output, string errors) = await RunPythonAsync(PythonProgram, $"graft://{address}/{database}", items);
+        Assert.True(bool.TryParse(output, out bool hasFailed), errors);
+        return hasFailed;
+    }
+
+    /// <summary>Runs a program that takes a URL as its argument, and JSON as its input.</summary>
+    internal static async Task<(int Code, string Output, string Errors)> RunPythonAsync(
+        string program,
+        string url,
+        JsonArray items
+    )
+    {
         Prerequisite.RequireProgram("python3");
-        var start = new ProcessStartInfo("python3", ["-Bc", PythonProgram, $"graft://{address}/{database}"])
+        var start = new ProcessStartInfo("python3", ["-Bc", program, url])
         {
             WorkingDirectory = Path.Join(SourceTree.Root, "clients", "python"),
             RedirectStandardInput = true,
@@ -154,9 +166,10 @@ internal sealed class ScriptSender(string address, string database) : IDisposabl
         await python.StandardInput.WriteAsync(items.ToJsonString(), Token);
         python.StandardInput.Close();
 
-        string errors = await python.StandardError.ReadToEndAsync(Token);
-        Assert.True(bool.TryParse(await python.StandardOutput.ReadToEndAsync(Token), out bool hasFailed), errors);
-        return hasFailed;
+        Task<string> errors = python.StandardError.ReadToEndAsync(Token);
+        string output = await python.StandardOutput.ReadToEndAsync(Token);
+        await python.WaitForExitAsync(Token);
+        return (python.ExitCode, output, await errors);
     }
 
     internal async Task<bool> RunCommandAsync(TestTerminal terminal, params string[] words)
@@ -172,7 +185,7 @@ internal sealed class ScriptSender(string address, string database) : IDisposabl
         response.Contains("\"error\":", StringComparison.Ordinal)
         || response.Contains("\"message\":", StringComparison.Ordinal);
 
-    private static JsonObject HranaOf(ScriptStatement statement) =>
+    internal static JsonObject HranaOf(ScriptStatement statement) =>
         new() { ["sql"] = statement.Sql, ["args"] = new JsonArray([.. statement.Values.Select(HranaValueOf)]) };
 
     private static JsonObject HranaValueOf(object? value) =>
