@@ -109,11 +109,9 @@ class Worker:
         """Whether the effect of a canceled call on the transaction is still open."""
         return self._clean_up is not None and not self._clean_up.is_finished
 
-    async def run(self, call: Call, *, is_last: bool = False) -> Any:
+    async def run(self, call: Call) -> Any:
         future = call.future = asyncio.get_running_loop().create_future()
         self.submit(call)
-        if is_last:
-            self.stop()
         try:
             await future
         except asyncio.CancelledError as error:
@@ -139,11 +137,18 @@ class Worker:
         if call := self._current:
             call.is_interrupted = call.is_interruptible
 
-    def stop(self, last: Call | None = None) -> None:
-        """Ends the thread after the submitted calls, and after `last`. Safe in a finalizer."""
+    def stop(self, last: Call) -> asyncio.Future[None] | None:
+        """Ends the thread after the submitted calls and `last`, whose future it returns. Safe in a finalizer."""
+        if self.is_stopped:
+            return None
         self.is_stopped = True
+        if self._process == os.getpid():
+            # No loop may be running.
+            with suppress(RuntimeError):
+                last.future = asyncio.get_running_loop().create_future()
         self._calls.put(last)
         self._calls.put(None)
+        return last.future
 
     def _start(self) -> None:
         self._process = os.getpid()

@@ -216,13 +216,12 @@ class Connection:
 
     async def close(self) -> None:
         """Rolls back the open transaction, if any, and closes the connection, even if the task is canceled."""
-        if self._worker and not self._worker.is_stopped:
-            await self._worker.run(Call(partial(_close, self._opened)), is_last=True)
+        if closing := self.stop():
+            await closing
 
-    def stop(self) -> None:
-        """Closes the connection in the background. Needs no event loop."""
-        if self._worker and not self._worker.is_stopped:
-            self._worker.stop(Call(partial(_close, self._opened)))
+    def stop(self) -> asyncio.Future[None] | None:
+        """Closes the connection in the background. Returns a future for that, if an event loop is running."""
+        return self._worker.stop(Call(partial(_close, self._opened))) if self._worker else None
 
     async def iterdump(self, **options: Any) -> AsyncIterator[str]:
         """Returns the database as SQL. For a consistent dump while others write, call this in a transaction."""

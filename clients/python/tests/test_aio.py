@@ -3,6 +3,7 @@
 import asyncio
 import functools
 import gc
+import os
 import sqlite3
 import threading
 from collections.abc import Awaitable, Callable, Coroutine
@@ -198,6 +199,25 @@ async def test_a_failed_or_abandoned_connection_leaves_no_thread_or_lock(db: gra
     poll(lambda: set(threading.enumerate()) <= before, "the threads to end")
     db.executescript(INSERT)
     assert count(db) == 1
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_forked_child_gets_a_thread_of_its_own(db: graft.Connection, url: str) -> None:
+    connection = asyncio.run(aio.connect(url, isolation_level=None).__aenter__())
+
+    async def write_and_close() -> None:
+        await asyncio.wait_for(connection.execute(INSERT), HANG_LIMIT)
+        await connection.close()
+
+    if not (child := os.fork()):
+        try:
+            asyncio.run(write_and_close())
+        finally:
+            os._exit(0)
+    os.waitpid(child, 0)
+    asyncio.run(write_and_close())
+
+    assert count(db) == 2
 
 
 @in_loop

@@ -38,6 +38,7 @@ def secure(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecureNode]:
         cluster.command("user", "add", "root", "admin", "--no-password", *flags)
         cluster.command("user", "add", "reader", "read", "--new-password-file", "password", *flags)
         cluster.command("user", "add", "clerk", "read:sale", "write:sale", "--new-password-file", "password", *flags)
+        cluster.command("database", "create", "tenant", *flags)
         token = cluster.command("token", "create", "root", *flags).strip()
         yield SecureNode(cluster.hosts[0], cluster.directory / "ca.pem", token)
 
