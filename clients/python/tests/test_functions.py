@@ -48,8 +48,13 @@ def test_the_servers_function_does_not_replace_the_applications(db: graft.Connec
             CREATE TRIGGER matching AFTER INSERT ON t BEGIN SELECT lower(new.n); END
         """)
 
+    def execute_in_transaction(sql: str) -> None:
+        db.rollback()
+        db.execute("DELETE FROM t")
+        db.execute(sql)
+
     for sql in ("SELECT 'a' REGEXP 'a'", "SELECT * FROM later", "INSERT INTO t(n) VALUES (1)"):
-        for run in (db.executescript, db.execute):
+        for run in (db.executescript, db.execute, execute_in_transaction):
             with pytest.raises(sqlite3.DatabaseError, match=r"can't call (regexp|lower)\(\): the application has"):
                 run(sql)
     db.create_function("lower", 1, None)

@@ -20,7 +20,7 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
     private bool _usesTemporary = memory.State.HasTemporary;
 
     // The settings on the node; null until the node has received the connection's state.
-    private (PragmaFlags Pragmas, ConnectionFuture Future, bool MayEnd)? _applied;
+    private (PragmaFlags Pragmas, ConnectionFuture Future, bool MayEnd, ClientFunctions? Functions)? _applied;
 
     /// <summary>Whether a node runs the transaction.</summary>
     internal bool HasBegun => _open is { Id: not 0 };
@@ -327,7 +327,7 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
         {
             AllOrNothing = true,
             TimeLimit = _applied is null ? memory.TimeLimitFor(backend) : default,
-            Connection = _applied == (state.Pragmas, state.Future, state.MayEnd) ? null : state,
+            Connection = _applied == (state.Pragmas, state.Future, state.MayEnd, state.Functions) ? null : state,
         };
         SqlResponse response = isStreamed
             ? (await _open!.StreamChunksAsync(request, cancellation)) switch
@@ -342,7 +342,7 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
         }
 
         memory.Accept(prepared, response.First);
-        _applied = ((memory.Pragmas & ~Keys) | nodeKeys, memory.Future, memory.MayEnd);
+        _applied = ((memory.Pragmas & ~Keys) | nodeKeys, memory.Future, memory.MayEnd, memory.Functions);
         memory.Pragmas = (memory.Pragmas & ~Keys) | wantedKeys;
         return response;
     }

@@ -58,7 +58,12 @@ internal sealed class ConnectionTransfer(
             pragmas.Apply(state.Pragmas);
         }
 
-        session.Forbid(state?.Functions);
+        // A transaction's later calls have a state only if it has changed.
+        if (state is not null)
+        {
+            session.Forbid(state.Functions);
+        }
+
         pragmas.RestoreWritableSchema();
     }
 

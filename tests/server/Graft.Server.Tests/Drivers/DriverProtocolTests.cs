@@ -79,11 +79,12 @@ public sealed class DriverProtocolTests(SecuredServer cluster) : IClassFixture<S
         // The first run caches the statement.
         ResponseFrame before = await client.RunAsync(Execute(sql));
         ResponseFrame defined = await client.RunAsync(Execute(sql) with { Functions = new("own\0Glob") });
+        ResponseFrame again = await client.RunAsync(Execute(sql) with { Functions = new("own\0Glob") });
         ResponseFrame removed = await client.RunAsync(Execute(sql));
         ResponseFrame unrelated = await client.RunAsync(Execute(sql) with { Functions = new("own\0glo") });
 
         Assert.Equal((null, null, null), (before.Failure, removed.Failure, unrelated.Failure));
-        Assert.Equal("Fail 23", Show(defined));
+        Assert.Equal(("Fail 23", "Fail 23"), (Show(defined), Show(again)));
         Assert.StartsWith("can't call Glob(): ", defined.Failure!.Message, StringComparison.Ordinal);
         Assert.Equal(
             sql.StartsWith("INSERT", StringComparison.Ordinal) ? "3" : "0",
