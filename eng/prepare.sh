@@ -151,6 +151,11 @@ prepare() {
       install_debian python3.11
       cached "$1" unpack_cpython_tests
       ;;
+    sqlx)
+      # With the drivers that its tests import. Debian's go-sqlite3 uses the system's SQLite.
+      install_debian libsqlite3-dev
+      cached "$1" unpack_debian golang-github-{jmoiron-sqlx,mattn-go-sqlite3,lib-pq,go-sql-driver-mysql}-dev
+      ;;
     helm) cached helm-4.2.0 install_conda kubernetes-helm=4.2.0 ;;
     seaweedfs) cached seaweedfs-4.18 install_conda seaweedfs=4.18 ;;
     # Debian 12 has promtool in the prometheus package, and later releases package it separately. conda-forge lacks it.
@@ -179,7 +184,7 @@ for item in "$@"; do
   rm -f "artifacts/prepared/$item"
   case $item in
     archive | deb | image* | sbom | tool | nuget | released-deb-* | promtool | mediawiki | spatialite | \
-      gitea | wagtail | identity | python* | cpython-tests | wheel)
+      gitea | wagtail | identity | python* | cpython-tests | sqlx | wheel)
       # On other platforms, the tests that need these are skipped.
       [[ $(uname -sm) == "Linux x86_64" ]] || continue
       ;;

@@ -1,14 +1,25 @@
-"""A pytest plugin with the fixtures of the conformance suite. The Python driver's own tests share its nodes."""
+"""A pytest plugin with the fixtures of the conformance suite. The drivers' own tests share its nodes."""
 
 import os
 import shlex
 from collections.abc import Iterator
 from contextlib import closing
+from typing import Any
 
 import pytest
 from cluster import Cluster
 from driver import Adapter, Connection, Driver
 from proxy import Proxy
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    """Prints the totals in the format that ./test adds up."""
+    totals = {"succeeded": ["passed"], "failed": ["failed", "error"], "skipped": ["skipped"]}
+    for name, outcomes in totals.items():
+        reports = [report for outcome in outcomes for report in terminalreporter.stats.get(outcome, [])]
+        for report in reports if name == "failed" else []:
+            terminalreporter.write_line(f"failed {report.nodeid}")
+        terminalreporter.write_line(f"{name}: {len(reports)}")
 
 
 @pytest.fixture(scope="session")

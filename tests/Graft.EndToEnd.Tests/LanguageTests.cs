@@ -12,7 +12,6 @@ public sealed class LanguageTests
 
     [Theory]
     [InlineData("js", "node")]
-    [InlineData("go", "go")]
     [InlineData("csharp", "dotnet")]
     public async Task A_program_writes_and_reads_with_its_standard_library(string language, string tool)
     {

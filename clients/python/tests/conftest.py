@@ -1,6 +1,5 @@
 from collections.abc import Iterator
 from contextlib import closing
-from typing import Any
 
 import pytest
 from cluster import HANG_LIMIT, Cluster
@@ -10,16 +9,6 @@ from sqlalchemy.dialects import registry
 import graft
 
 registry.register("graft", "graft.sqlalchemy", "GraftDialect")
-
-
-def pytest_terminal_summary(terminalreporter: Any) -> None:
-    """Prints the totals in the format that ./test adds up."""
-    totals = {"succeeded": ["passed"], "failed": ["failed", "error"], "skipped": ["skipped"]}
-    for name, outcomes in totals.items():
-        reports = [report for outcome in outcomes for report in terminalreporter.stats.get(outcome, [])]
-        for report in reports if name == "failed" else []:
-            terminalreporter.write_line(f"failed {report.nodeid}")
-        terminalreporter.write_line(f"{name}: {len(reports)}")
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@ import sys
 import pytest
 from cluster import ROOT, run
 
-RUFF = "--no-cache --config pyproject.toml . ../conformance ../../tools/bulk-bench"
+RUFF = "--no-cache --config pyproject.toml . ../conformance ../go/tests ../../tools/bulk-bench"
 
 
 @pytest.mark.parametrize(

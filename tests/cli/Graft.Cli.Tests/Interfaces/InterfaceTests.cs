@@ -35,6 +35,8 @@ public sealed partial class InterfaceTests(InterfaceTests.Node node) : IClassFix
         ["ADO.NET"] = (ErrorRule.Continue, static (to, script) => to.SendAdoNetAsync(script)),
         ["Python execute"] = (ErrorRule.Continue, static (to, script) => to.SendPythonAsync(JsonOf(script))),
         ["Python executescript"] = (ErrorRule.Stop, static (to, script) => to.SendPythonAsync(StringOf(script))),
+        ["Go statements"] = (ErrorRule.Continue, static (to, script) => to.SendGoAsync(JsonOf(script))),
+        ["Go script"] = (ErrorRule.Stop, static (to, script) => to.SendGoAsync(StringOf(script))),
         ["graft command"] = (ErrorRule.UndoAll, static (to, script) =>
             to.RunCommandAsync(new() { Input = TextOf(script) }, "command", "-")
         ),
@@ -48,13 +50,9 @@ public sealed partial class InterfaceTests(InterfaceTests.Node node) : IClassFix
 
     private delegate Task<bool> Send(ScriptSender sender, List<ScriptStatement> script);
 
-    // Like the driver's own tests, these need Python 3.10, which the default tier doesn't require.
+    // Like the drivers' own tests, these need Python 3.10 or Go, which the default tier doesn't require.
     public static TheoryData<string> Names =>
-        [
-            .. Interfaces.Keys.Where(static name =>
-                TestTier.IsAll || !name.StartsWith("Python", StringComparison.Ordinal)
-            ),
-        ];
+        [.. Interfaces.Keys.Where(static name => TestTier.IsAll || name.Split(' ')[0] is not ("Python" or "Go"))];
 
     [Theory]
     [MemberData(nameof(Names))]

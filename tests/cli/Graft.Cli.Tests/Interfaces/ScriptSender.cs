@@ -152,24 +152,24 @@ internal sealed class ScriptSender(string address, string database) : IDisposabl
     )
     {
         Prerequisite.RequireProgram("python3");
-        var start = new ProcessStartInfo("python3", ["-Bc", program, url])
-        {
-            WorkingDirectory = Path.Join(SourceTree.Root, "clients", "python"),
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            UseShellExecute = false,
-        };
-        using CancellationTokenSource limit = HangLimit.Start();
-        using Process python = Process.Start(start)!;
-        await using CancellationTokenRegistration killing = limit.Token.Register(python.Kill);
-        await python.StandardInput.WriteAsync(items.ToJsonString(), Token);
-        python.StandardInput.Close();
+        return await RunAsync("python", "python3", ["-Bc", program, url], items.ToJsonString());
+    }
 
-        Task<string> errors = python.StandardError.ReadToEndAsync(Token);
-        string output = await python.StandardOutput.ReadToEndAsync(Token);
-        await python.WaitForExitAsync(Token);
-        return (python.ExitCode, output, await errors);
+    /// <summary>Passes each string or array to <c>Exec</c> of <c>database/sql</c>.</summary>
+    internal async Task<bool> SendGoAsync(JsonArray items)
+    {
+        Prerequisite.RequireProgram("go");
+
+        // Unlike go run, this links the program only once.
+        string program = Path.Join(SourceTree.Root, "artifacts", "go", "sendscript.exe");
+        string[] build = ["build", "-buildvcs=false", "-o", program, "./internal/sendscript"];
+        (int code, _, string buildErrors) = await RunAsync("go", "go", build, "");
+        Assert.True(code == 0, buildErrors);
+
+        string url = $"graft://{address}/{database}";
+        (_, string output, string errors) = await RunAsync("go", program, [url], items.ToJsonString());
+        Assert.True(bool.TryParse(output, out bool hasFailed), errors);
+        return hasFailed;
     }
 
     internal async Task<bool> RunCommandAsync(TestTerminal terminal, params string[] words)
@@ -178,6 +178,34 @@ internal sealed class ScriptSender(string address, string database) : IDisposabl
         int code = await terminal.RunAsync([.. words, "--database", database, "-c", address]);
         Assert.True(code is 0 or (int)FailureCode.Sql, $"Exit code {code}: {terminal.Error}");
         return code != 0;
+    }
+
+    // Runs a program in a driver's folder.
+    private static async Task<(int Code, string Output, string Errors)> RunAsync(
+        string driver,
+        string program,
+        string[] arguments,
+        string input
+    )
+    {
+        var start = new ProcessStartInfo(program, arguments)
+        {
+            WorkingDirectory = Path.Join(SourceTree.Root, "clients", driver),
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            UseShellExecute = false,
+        };
+        using CancellationTokenSource limit = HangLimit.Start();
+        using Process process = Process.Start(start)!;
+        await using CancellationTokenRegistration killing = limit.Token.Register(process.Kill);
+        await process.StandardInput.WriteAsync(input, Token);
+        process.StandardInput.Close();
+
+        Task<string> errors = process.StandardError.ReadToEndAsync(Token);
+        string output = await process.StandardOutput.ReadToEndAsync(Token);
+        await process.WaitForExitAsync(Token);
+        return (process.ExitCode, output, await errors);
     }
 
     // Hrana reports a failed step of a batch as an object in step_errors.

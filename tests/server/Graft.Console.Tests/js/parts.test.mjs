@@ -210,6 +210,7 @@ test('HTTP clients connect through the proxy, and drivers to the nodes that stor
       'Django',
       '"ENGINE": "graft.django", "HOST": "a:1,c:1", "NAME": "default", "OPTIONS": {"tls": True, "token": "TOKEN"}',
     ],
+    ['Go', 'sql.Open("graft", "graft://:TOKEN@a:1,c:1?tls=true")'],
     ['libSQL', 'https://example.com/graft/'],
     ['HTTP', `curl -H 'Authorization: Bearer TOKEN' -d '["SELECT 1"]' 'https://example.com/graft/db/query'`],
   ]);
@@ -221,8 +222,8 @@ test('Clients trust a private CA, unless they connect through a proxy', () => {
       .filter(([, text]) => text.includes('ca.pem'))
       .map(([client]) => client);
 
-  assert.deepEqual(lines('https://a:1/ui/'), ['.NET', 'Python', 'asyncio', 'Django', 'Node.js', 'HTTP']);
-  assert.deepEqual(lines('https://example.com/ui/'), ['.NET', 'Python', 'asyncio', 'Django']);
+  assert.deepEqual(lines('https://a:1/ui/'), ['.NET', 'Python', 'asyncio', 'Django', 'Go', 'Node.js', 'HTTP']);
+  assert.deepEqual(lines('https://example.com/ui/'), ['.NET', 'Python', 'asyncio', 'Django', 'Go']);
 });
 
 test('A membership change lists the members by name', () => {

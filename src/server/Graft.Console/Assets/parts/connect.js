@@ -1,5 +1,5 @@
 // @ts-check
-// How to connect to the cluster from .NET, Python, a libSQL client and curl.
+// How to connect to the cluster from .NET, Python, Go, a libSQL client and curl.
 
 import { databaseFlag, namedDatabase } from '../core/api.js';
 import { command, panel } from '../core/blocks.js';
@@ -9,7 +9,7 @@ import { h } from '../core/dom.js';
  * Returns each kind of client with the text to copy. Credentials appear only as placeholders.
  * @param {Pick<import('../core/live.js').Member, 'address' | 'role'>[]} nodes
  * @param {{ page: string, usesTls: boolean, privateCa?: boolean, needsLogin: boolean }} access `usesTls` and
- * `privateCa` describe the nodes' own port, which .NET and Python connect to. HTTP clients use the URL of the `page`,
+ * `privateCa` describe the nodes' own port, which the drivers connect to. HTTP clients use the URL of the `page`,
  * which may be a proxy's.
  * @returns {[string, string][]}
  */
@@ -34,6 +34,7 @@ export function connections(nodes, { page, usesTls, privateCa, needsLogin }, dat
     ['Python', `graft.${connect}`],
     ['asyncio', `await graft.aio.${connect}`],
     ['Django', `"ENGINE": "graft.django", "HOST": ${JSON.stringify(hosts.join(','))}, ${django}`],
+    ['Go', `sql.Open("graft", ${JSON.stringify(needsLogin ? url.replace('//', '//:TOKEN@') : url)})`],
     ['libSQL', pathname === '/' ? origin : base],
     ...trust,
     ['HTTP', `curl ${flags}-d '["SELECT 1"]' '${base}db/query'`],

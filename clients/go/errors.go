@@ -1,0 +1,119 @@
+package graft
+
+import (
+	"errors"
+	"fmt"
+)
+
+// ErrNo is a primary result code of SQLite (https://sqlite.org/rescode.html).
+type ErrNo int
+
+// ErrNoExtended is an extended result code of SQLite.
+type ErrNoExtended int
+
+// The primary result codes, with the names of go-sqlite3.
+const (
+	ErrError ErrNo = iota + 1
+	ErrInternal
+	ErrPerm
+	ErrAbort
+	ErrBusy
+	ErrLocked
+	ErrNomem
+	ErrReadonly
+	ErrInterrupt
+	ErrIoErr
+	ErrCorrupt
+	ErrNotFound
+	ErrFull
+	ErrCantOpen
+	ErrProtocol
+	ErrEmpty
+	ErrSchema
+	ErrTooBig
+	ErrConstraint
+	ErrMismatch
+	ErrMisuse
+	ErrNoLFS
+	ErrAuth
+	ErrFormat
+	ErrRange
+	ErrNotADB
+)
+
+// The extended result codes of constraints.
+const (
+	ErrConstraintCheck ErrNoExtended = ErrNoExtended(ErrConstraint) | (iota+1)<<8
+	ErrConstraintCommitHook
+	ErrConstraintForeignKey
+	ErrConstraintFunction
+	ErrConstraintNotNull
+	ErrConstraintPrimaryKey
+	ErrConstraintTrigger
+	ErrConstraintUnique
+	ErrConstraintVTab
+	ErrConstraintRowID
+)
+
+// ErrBusySnapshot is the extended result code of a conflict or a lost transaction.
+const ErrBusySnapshot = ErrNoExtended(ErrBusy) | 2<<8
+
+func (code ErrNo) Error() string         { return ErrNoExtended(code).Error() }
+func (code ErrNoExtended) Error() string { return fmt.Sprintf("SQLite result code %d", int(code)) }
+
+// ErrTransactionLost matches an [Error] after which the transaction is rolled back, for example by a conflict or a
+// failover. The transaction's further statements fail until it is ended. Retry the whole transaction.
+var ErrTransactionLost = errors.New("the transaction was rolled back; retry it")
+
+var (
+	errResultLost     = newError(ErrError, "the write was applied, but its result was lost in a failover; don't repeat it")
+	errMisplacedBatch = newError(ErrMisuse, "a Batch must be the only argument of a single statement")
+)
+
+// Error is a failure with a known outcome. [errors.Is] matches both of its codes.
+type Error struct {
+	Code         ErrNo
+	ExtendedCode ErrNoExtended
+	message      string
+	isLost       bool
+}
+
+func (e Error) Error() string { return e.message }
+
+// Is supports [errors.Is].
+func (e Error) Is(target error) bool {
+	return target == e.Code || target == e.ExtendedCode || (e.isLost && target == ErrTransactionLost)
+}
+
+func newError[Code ErrNo | ErrNoExtended](code Code, format string, arguments ...any) Error {
+	return Error{Code: ErrNo(code & 0xFF), ExtendedCode: ErrNoExtended(code), message: fmt.Sprintf(format, arguments...)}
+}
+
+func transactionLost(code ErrNoExtended, reason any) Error {
+	lost := newError(code, "%v (%v)", ErrTransactionLost, reason)
+	lost.isLost = true
+	return lost
+}
+
+// Key identifies a write, so that the cluster applies it at most once and can report its outcome.
+type Key struct {
+	Session, Number uint64
+}
+
+// UnknownOutcomeError reports a write or commit that may have been applied. Pass its key to [Resolve].
+//
+// It wraps neither an [Error] nor a context's error, because applications commonly retry those.
+type UnknownOutcomeError struct {
+	Key Key
+	// Partial is true if the call had further statements, which didn't run.
+	Partial bool
+	reason  string
+}
+
+func (e *UnknownOutcomeError) Error() string {
+	message := "the write may have been applied; call graft.Resolve before you retry (" + e.reason + ")"
+	if e.Partial {
+		message += "; the call's later statements didn't run"
+	}
+	return message
+}
