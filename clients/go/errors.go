@@ -3,6 +3,7 @@ package graft
 import (
 	"errors"
 	"fmt"
+	"reflect"
 )
 
 // ErrNo is a primary result code of SQLite (https://sqlite.org/rescode.html).
@@ -83,6 +84,22 @@ func (e Error) Error() string { return e.message }
 // Is supports [errors.Is].
 func (e Error) Is(target error) bool {
 	return target == e.Code || target == e.ExtendedCode || (e.isLost && target == ErrTransactionLost)
+}
+
+// As lets [errors.As] copy the codes into go-sqlite3's Error, which existing programs and GORM test for. That type is
+// recognized by its name and fields, because importing its package would require cgo.
+func (e Error) As(target any) bool {
+	other := reflect.Indirect(reflect.ValueOf(target))
+	if other.Kind() != reflect.Struct || other.Type().Name() != "Error" {
+		return false
+	}
+	code, extended := other.FieldByName("Code"), other.FieldByName("ExtendedCode")
+	if !code.CanInt() || !extended.CanInt() {
+		return false
+	}
+	code.SetInt(int64(e.Code))
+	extended.SetInt(int64(e.ExtendedCode))
+	return true
 }
 
 func newError[Code ErrNo | ErrNoExtended](code Code, format string, arguments ...any) Error {

@@ -2,8 +2,10 @@ package graft
 
 import (
 	"database/sql"
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"testing"
 	"time"
 )
@@ -87,6 +89,14 @@ func TestErrorsHaveTheFieldsOfGoSqlite3(t *testing.T) {
 
 	equal(t, err, error(Error{Code: 19, ExtendedCode: 1555, message: "UNIQUE constraint failed: t.id"}))
 	fails(t, err, ErrConstraintPrimaryKey)
+
+	type Error struct {
+		error
+		Code, ExtendedCode int
+	}
+	var foreign Error
+	equal(t, []bool{errors.As(err, &foreign), errors.As(err, new(*exec.Error))}, []bool{true, false})
+	equal(t, foreign, Error{Code: 19, ExtendedCode: 1555})
 }
 
 func TestTransactions(t *testing.T) {
