@@ -10,6 +10,8 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal ref struct SqlItemReader
 {
+    private const string NameLength = "the length of a parameter's name";
+
     private SqlByteReader _reader;
     private int _itemsLeft;
     private readonly bool _hasRowCounts;
@@ -47,7 +49,11 @@ internal ref struct SqlItemReader
     /// <exception cref="SqlFormatException">The data is malformed or has trailing bytes.</exception>
     internal bool ReadItem()
     {
-        while (ReadParameter(out _, out _)) { }
+        for (; _parametersLeft > 0; _parametersLeft--)
+        {
+            _reader.SkipBlob(NameLength);
+            _reader.SkipParameterValue();
+        }
 
         if (_itemsLeft == 0)
         {
@@ -82,7 +88,7 @@ internal ref struct SqlItemReader
         }
 
         _parametersLeft--;
-        name = _reader.ReadBlob("the length of a parameter's name");
+        name = _reader.ReadBlob(NameLength);
         value = _reader.ReadValue(isParameter: true);
         return true;
     }

@@ -25,11 +25,13 @@ internal static class SqlItems
                 + SqlByteWriter.SizeOf(statement.Parameters.Count + (connection is null ? 0 : 1))
                 + (connection is null ? 0 : ConnectionParameter.SizeOf(connection));
             connection = null;
-            for (int at = 0; at < statement.Parameters.Count; at++)
+            for (int at = 0, count = statement.Parameters.Count; at < count; at++)
             {
                 SqlParameter parameter = statement.Parameters[at];
                 size = checked(
-                    size + SqlByteWriter.SizeOfText(parameter.Name ?? "") + SqlByteWriter.SizeOfValue(parameter.Value)
+                    size
+                    + (parameter.Name is null ? 1 : SqlByteWriter.SizeOfText(parameter.Name))
+                    + SqlByteWriter.SizeOfValue(parameter.Value)
                 );
             }
         }
@@ -71,10 +73,18 @@ internal static class SqlItems
                 connection = null;
             }
 
-            for (int at = 0; at < statement.Parameters.Count; at++)
+            for (int at = 0, count = statement.Parameters.Count; at < count; at++)
             {
                 SqlParameter parameter = statement.Parameters[at];
-                writer.WriteText(parameter.Name ?? "");
+                if (parameter.Name is null)
+                {
+                    writer.Write(0);
+                }
+                else
+                {
+                    writer.WriteText(parameter.Name);
+                }
+
                 writer.WriteValue(parameter.Value);
             }
         }

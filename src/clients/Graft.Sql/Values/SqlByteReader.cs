@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Graft.Network;
 
@@ -15,6 +16,8 @@ namespace Graft.Sqlite;
 /// </remarks>
 internal ref struct SqlByteReader
 {
+    private const string TextLength = "the length of a text";
+
     private readonly ReadOnlyMemory<byte> _memory;
     private readonly ReadOnlySpan<byte> _bytes;
     private int _position;
@@ -65,9 +68,7 @@ internal ref struct SqlByteReader
         {
             return value >= (ulong)min && value <= (ulong)max
                 ? (long)value
-                : throw new SqlFormatException(
-                    $"Expected {description} from {min} to {max} at byte {start}, found {value}."
-                );
+                : throw OutOfRange(description, min, max, start, value);
         }
 
         if (form == VarintForm.Truncated)
@@ -76,7 +77,7 @@ internal ref struct SqlByteReader
             Need(1, description);
         }
 
-        throw new SqlFormatException($"Expected {description} at byte {start}, found a number that no encoder writes.");
+        throw Unexpected(description, start, "a number that no encoder writes");
     }
 
     /// <summary>
@@ -86,20 +87,25 @@ internal ref struct SqlByteReader
     {
         int start = _position;
         long count = ReadNumber(description, 0, int.MaxValue);
-        return count <= Remaining / bytesEach
-            ? (int)count
-            : throw new SqlFormatException(
-                $"Expected {description} at byte {start}, found {count}, for which {Remaining} bytes are too few."
-            );
+        return count * bytesEach <= Remaining ? (int)count : throw TooMany(description, start, count, Remaining);
     }
 
     /// <summary>Reads a length-prefixed byte sequence.</summary>
     internal ReadOnlyMemory<byte> ReadBlob(string description)
     {
-        int length = ReadCount(description, 1);
-        ReadOnlyMemory<byte> blob = _memory.Slice(_position, length);
+        int length = SkipBlob(description);
+        return _memory.Slice(_position - length, length);
+    }
+
+    /// <summary>Like <see cref="ReadBlob"/>, but returns only the length.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal int SkipBlob(string description)
+    {
+        // Most lengths are a single byte.
+        bool isShort = Remaining > 0 && _bytes[_position] < Math.Min(Remaining, 0x80);
+        int length = isShort ? _bytes[_position++] : ReadCount(description, 1);
         _position += length;
-        return blob;
+        return length;
     }
 
     internal string ReadText(string description) => Encoding.UTF8.GetString(ReadBlob(description).Span);
@@ -109,7 +115,6 @@ internal ref struct SqlByteReader
     /// </summary>
     internal SqlValue ReadValue(bool isParameter)
     {
-        int start = _position;
         switch ((SqlValueKind)ReadByte("the tag of a value"))
         {
             case SqlValueKind.Null:
@@ -119,13 +124,31 @@ internal ref struct SqlByteReader
             case SqlValueKind.Real:
                 return SqlValue.FromReal(BitConverter.Int64BitsToDouble(ReadInt64("a real")));
             case SqlValueKind.Text:
-                return SqlValue.FromText(ReadBlob("the length of a text"));
+                return SqlValue.FromText(ReadBlob(TextLength));
             case SqlValueKind.Blob:
                 return SqlValue.FromBlob(ReadBlob("the length of a blob"));
             case SqlValueKind.Zeros when isParameter:
                 return SqlValue.Zeros((int)ReadNumber("a count of zeros", 0, SqlValue.ZerosMax));
             default:
-                throw new SqlFormatException($"Expected the tag of a value at byte {start}, found {_bytes[start]}.");
+                throw Unexpected("the tag of a value", _position - 1, _bytes[_position - 1]);
+        }
+    }
+
+    /// <summary>Like <see cref="ReadValue"/> for a parameter, but usually doesn't construct the value.</summary>
+    internal void SkipParameterValue()
+    {
+        switch (Remaining > sizeof(long) ? (SqlValueKind)_bytes[_position] : SqlValueKind.Null)
+        {
+            case SqlValueKind.Integer or SqlValueKind.Real:
+                _position += 1 + sizeof(long);
+                break;
+            case SqlValueKind.Text:
+                _position++;
+                SkipBlob(TextLength);
+                break;
+            default:
+                ReadValue(isParameter: true);
+                break;
         }
     }
 
@@ -153,7 +176,17 @@ internal ref struct SqlByteReader
     {
         if (Remaining < count)
         {
-            throw new SqlFormatException($"Expected {description} at byte {_position}, found the end.");
+            throw Unexpected(description, _position, "the end");
         }
     }
+
+    // A method that formats a message initializes the formatter's state on every call, and isn't inlined.
+    private static SqlFormatException Unexpected(string description, int start, object found) =>
+        new($"Expected {description} at byte {start}, found {found}.");
+
+    private static SqlFormatException OutOfRange(string description, long min, long max, int start, ulong value) =>
+        Unexpected($"{description} from {min} to {max}", start, value);
+
+    private static SqlFormatException TooMany(string description, int start, long count, int remaining) =>
+        Unexpected(description, start, $"{count}, for which {remaining} bytes are too few");
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 using Graft.Network;
 
@@ -142,17 +143,13 @@ internal sealed class SqlByteWriter : IDisposable
     }
 
     /// <summary>Appends space for the caller to fill.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal Span<byte> Take(int count)
     {
         int length = checked(Length + count);
         if (length > _buffer.Length)
         {
-            // Leave room after a large value, or the few bytes that follow it would double the buffer.
-            long wanted = Math.Max(length + (count / 64L), 2L * _buffer.Length);
-            byte[] larger = Rent((int)Math.Max(length, Math.Min(Array.MaxLength, wanted)));
-            _buffer.AsSpan(0, Length).CopyTo(larger);
-            Return(_buffer);
-            _buffer = larger;
+            Grow(length, count);
         }
 
         Span<byte> taken = _buffer.AsSpan(Length, count);
@@ -171,6 +168,16 @@ internal sealed class SqlByteWriter : IDisposable
 
     /// <summary>Writes a varint into a span of exactly the encoded size.</summary>
     internal static void Put(Span<byte> destination, long number) => Varint.Fill(destination, (ulong)number);
+
+    private void Grow(int length, int added)
+    {
+        // Leave room after a large value, or the few bytes that follow it would double the buffer.
+        long wanted = Math.Max(length + (added / 64L), 2L * _buffer.Length);
+        byte[] larger = Rent((int)Math.Max(length, Math.Min(Array.MaxLength, wanted)));
+        _buffer.AsSpan(0, Length).CopyTo(larger);
+        Return(_buffer);
+        _buffer = larger;
+    }
 
     private static byte[] Rent(int bytes) =>
         bytes > PooledBytesMax ? HeapLimit.Allocate(bytes) : NetworkBuffers.Pool.Rent(bytes);

@@ -72,9 +72,12 @@ internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = f
     /// <summary>Adds a value, which is positional if the name is empty.</summary>
     internal void Add(ReadOnlyMemory<byte> name, SqlValue value)
     {
-        using HeapLimit.Reservation reservation = HeapLimit.ForStatement(
-            _values.Count == _values.Capacity ? 2L * BytesPerValue * _values.Count : 0
-        );
+        if (_values.Count == _values.Capacity)
+        {
+            using HeapLimit.Reservation reservation = HeapLimit.ForStatement(2L * BytesPerValue * _values.Count);
+            _values.EnsureCapacity(_values.Count + 1);
+        }
+
         _values.Add((name, value));
         _byName = null;
         Longest = Math.Max(Longest, value.Length);
@@ -84,10 +87,11 @@ internal sealed class ParameterBinder(SqlErrors errors, bool skipsConnection = f
     internal bool TryBind(SqliteStatement statement)
     {
         ReadOnlyMemory<byte> names = statement.ParameterNames;
-        for (int position = 1; !names.IsEmpty; position++)
+        ReadOnlySpan<byte> bytes = names.Span;
+        for (int position = 1, at = 0; at < bytes.Length; position++)
         {
-            ReadOnlyMemory<byte> name = names[..names.Span.IndexOf((byte)0)];
-            names = names[(name.Length + 1)..];
+            ReadOnlyMemory<byte> name = bytes[at] == 0 ? default : names.Slice(at, bytes[at..].IndexOf((byte)0));
+            at += name.Length + 1;
             int index = name.IsEmpty ? NextPositional() : IndexOf(name);
             if (index < 0)
             {

@@ -49,6 +49,11 @@ internal struct SurplusValues
     /// <param name="items">A reader that is positioned before the item's first parameter.</param>
     internal bool AreIn(SqlItemReader items)
     {
+        if (items.ParameterCount <= _parameters && items.Sql.Equals(_sql))
+        {
+            return false;
+        }
+
         int values = 0;
         while (items.ReadParameter(out ReadOnlyMemory<byte> name, out _))
         {
