@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 
 namespace Graft.Sqlite;
@@ -13,13 +14,29 @@ internal sealed record LiteralForm(string Prefix, string Suffix, bool IsHex)
 
     internal static LiteralForm TextWithReturns { get; } = new("replace('", @"','\r',char(13))", IsHex: false);
 
-    internal string Format(ReadOnlySpan<byte> value) => Prefix + Escape(value) + Suffix;
+    internal string Format(ReadOnlySpan<byte> value)
+    {
+        var escaped = new ArrayBufferWriter<byte>();
+        WriteEscaped(escaped, value);
+        return Prefix + Encoding.Latin1.GetString(escaped.WrittenSpan) + Suffix;
+    }
 
-    internal string Escape(ReadOnlySpan<byte> piece) =>
-        IsHex
-            ? Convert.ToHexString(piece)
-            : Encoding
-                .Latin1.GetString(piece)
-                .Replace("'", "''", StringComparison.Ordinal)
-                .Replace("\r", @"\r", StringComparison.Ordinal);
+    internal void WriteEscaped(ArrayBufferWriter<byte> output, ReadOnlySpan<byte> piece)
+    {
+        if (IsHex)
+        {
+            Convert.TryToHexString(piece, output.GetSpan(2 * piece.Length), out int written);
+            output.Advance(written);
+            return;
+        }
+
+        while (piece.IndexOfAny((byte)'\'', (byte)'\r') is >= 0 and var at)
+        {
+            output.Write(piece[..at]);
+            output.Write(piece[at] == '\r' ? @"\r"u8 : "''"u8);
+            piece = piece[(at + 1)..];
+        }
+
+        output.Write(piece);
+    }
 }

@@ -14,7 +14,8 @@ internal static class RawText
     /// <summary>Decodes a raw string for display. Invalid UTF-8 becomes U+FFFD.</summary>
     internal static string Readable(string raw) => Encoding.UTF8.GetString(Encoding.Latin1.GetBytes(raw));
 
-    internal static void Write(IBufferWriter<byte> output, string raw) => Encoding.Latin1.GetBytes(raw, output);
+    internal static void Write(ArrayBufferWriter<byte> output, string raw) =>
+        output.Advance(Encoding.Latin1.GetBytes(raw, output.GetSpan(raw.Length)));
 
     /// <summary>Reads a column as a raw string; empty for NULL.</summary>
     internal static string Of(SqliteStatement row, int column) => Encoding.Latin1.GetString(row.Bytes(column));

@@ -16,7 +16,11 @@ namespace Graft.Sqlite;
 /// <param name="connection">The database, which must not change during the dump.</param>
 /// <param name="only">The tables and views to dump; all if empty.</param>
 /// <param name="output">Receives the dump as UTF-8. Invalid UTF-8 in the schema is written unchanged.</param>
-internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<string> only, IBufferWriter<byte> output)
+internal sealed class SqlDump(
+    SqliteConnection connection,
+    IReadOnlyCollection<string> only,
+    ArrayBufferWriter<byte> output
+)
 {
     private readonly HashSet<string> _wanted = only.Select(static name => RawText.Key(RawText.From(name)))
         .ToHashSet(StringComparer.Ordinal);
@@ -38,7 +42,7 @@ internal sealed class SqlDump(SqliteConnection connection, IReadOnlyCollection<s
         return only.FirstOrDefault(name => !known.Contains(RawText.Key(RawText.From(name))));
     }
 
-    /// <summary>Writes the dump, at most a few statements or a piece of one value per iteration.</summary>
+    /// <summary>Writes the dump, at most a few statements or a few kilobytes of rows per iteration.</summary>
     /// <exception cref="KeyNotFoundException">
     /// On the first iteration: a requested table or view does not exist.
     /// </exception>

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Text;
 
 namespace Graft.Sqlite;
 
@@ -9,10 +10,11 @@ internal sealed class TableRows : IDisposable
 
     private static readonly string[] RowIdNames = ["rowid", "_rowid_", "oid"];
 
-    private readonly string _insert;
+    private readonly byte[] _insert;
     private readonly SqliteStatement _rows;
 
-    private TableRows(string insert, SqliteStatement rows) => (_insert, _rows) = (insert, rows);
+    private TableRows(string insert, SqliteStatement rows) =>
+        (_insert, _rows) = (Encoding.Latin1.GetBytes(insert), rows);
 
     public void Dispose() => _rows.Dispose();
 
@@ -55,42 +57,90 @@ internal sealed class TableRows : IDisposable
         }
     }
 
-    /// <summary>Writes the rows. Yields after each row and each piece of a value, so the output can be sent.</summary>
+    /// <summary>Writes the rows. Yields every few kilobytes, even within a value, so they can be sent.</summary>
     /// <exception cref="SqliteException">The table cannot be read.</exception>
-    internal IEnumerable<bool> Write(IBufferWriter<byte> output)
+    internal IEnumerable<bool> Write(ArrayBufferWriter<byte> output)
     {
+        int columns = _rows.ColumnCount;
+        int start = output.WrittenCount;
         while (_rows.StepOrThrow())
         {
-            RawText.Write(output, _insert);
-            for (int column = 0; column < _rows.ColumnCount; column++)
+            output.Write(_insert);
+            for (int column = 0; column < columns; )
             {
-                RawText.Write(output, column == 0 ? "" : ",");
-                SqlValueKind kind = _rows.Type(column);
-                if (kind is not (SqlValueKind.Text or SqlValueKind.Blob))
+                column = WriteValues(output, column, columns, start, out LiteralForm? form);
+                if (form is not null)
                 {
-                    RawText.Write(output, SqlLiteral.Of(_rows, column));
-                    continue;
-                }
+                    RawText.Write(output, form.Prefix);
+                    for (int at = 0, length = _rows.Bytes(column).Length; at < length; )
+                    {
+                        at += WritePiece(output, form, _rows.Bytes(column)[at..]);
+                        yield return true;
+                    }
 
-                LiteralForm form =
-                    kind == SqlValueKind.Blob ? LiteralForm.Blob : SqlLiteral.FormOf(_rows.Bytes(column));
-                RawText.Write(output, form.Prefix);
-                for (int at = 0, length = _rows.Bytes(column).Length; at < length; )
+                    start = output.WrittenCount;
+                    RawText.Write(output, form.Suffix);
+                    WriteSeparator(output, column++, columns);
+                }
+                else if (output.WrittenCount - start >= PieceBytes)
                 {
-                    at += WritePiece(output, form, _rows.Bytes(column)[at..]);
                     yield return true;
+                    start = output.WrittenCount;
                 }
+            }
+        }
 
-                RawText.Write(output, form.Suffix);
+        yield return true;
+    }
+
+    private static void WriteSeparator(ArrayBufferWriter<byte> output, int column, int columns) =>
+        output.Write(column + 1 < columns ? ","u8 : ");\n"u8);
+
+    // Writes values until the row ends, the output has grown by a piece, or a value is longer than a piece. Returns the
+    // next column, and the form of such a long value.
+    private int WriteValues(
+        ArrayBufferWriter<byte> output,
+        int column,
+        int columns,
+        int start,
+        out LiteralForm? longForm
+    )
+    {
+        longForm = null;
+        for (; column < columns && output.WrittenCount - start < PieceBytes; column++)
+        {
+            SqlValueKind kind = _rows.Type(column);
+            switch (kind)
+            {
+                case SqlValueKind.Integer:
+                    SqlLiteral.Write(output, _rows.Integer(column));
+                    break;
+                case SqlValueKind.Real:
+                    SqlLiteral.Write(output, _rows.Real(column));
+                    break;
+                case SqlValueKind.Null:
+                    output.Write("NULL"u8);
+                    break;
+                default:
+                    ReadOnlySpan<byte> value = _rows.Bytes(column, kind);
+                    if (value.Length > PieceBytes)
+                    {
+                        longForm = SqlLiteral.FormOf(kind, value);
+                        return column;
+                    }
+
+                    SqlLiteral.Write(output, kind, value);
+                    break;
             }
 
-            RawText.Write(output, ");\n");
-            yield return true;
+            WriteSeparator(output, column, columns);
         }
+
+        return column;
     }
 
     // A piece of text ends between two characters, because the caller may decode it.
-    private static int WritePiece(IBufferWriter<byte> output, LiteralForm form, ReadOnlySpan<byte> rest)
+    private static int WritePiece(ArrayBufferWriter<byte> output, LiteralForm form, ReadOnlySpan<byte> rest)
     {
         int length = Math.Min(rest.Length, PieceBytes);
         while (!form.IsHex && length < rest.Length && (rest[length] & 0xC0) == 0x80)
@@ -98,7 +148,7 @@ internal sealed class TableRows : IDisposable
             length++;
         }
 
-        RawText.Write(output, form.Escape(rest[..length]));
+        form.WriteEscaped(output, rest[..length]);
         return length;
     }
 

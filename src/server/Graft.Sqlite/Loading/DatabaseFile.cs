@@ -312,6 +312,7 @@ internal sealed class DatabaseFile : IDisposable
             }
 
             bool isReplaced = false;
+            var characters = new ArrayBufferWriter<char>();
             using IEnumerator<bool> statements = dump.Write().GetEnumerator();
             for (bool hasMore = true; hasMore; text.ResetWrittenCount())
             {
@@ -319,7 +320,9 @@ internal sealed class DatabaseFile : IDisposable
 
                 // Each chunk ends at a statement boundary, so no character is split.
                 isReplaced |= !Utf8.IsValid(text.WrittenSpan);
-                output.Write(Encoding.UTF8.GetString(text.WrittenSpan));
+                Encoding.UTF8.GetChars(text.WrittenSpan, characters);
+                output.Write(characters.WrittenSpan);
+                characters.ResetWrittenCount();
             }
 
             return (IReadOnlyList<string>)(

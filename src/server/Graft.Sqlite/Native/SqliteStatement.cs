@@ -179,13 +179,14 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     internal double Real(int column) => _library.ColumnDouble(_handle, column);
 
     /// <summary>Returns the bytes of a string or blob in the current row, valid until the next step.</summary>
-    internal ReadOnlySpan<byte> Bytes(int column)
+    internal ReadOnlySpan<byte> Bytes(int column) => Bytes(column, Type(column));
+
+    /// <summary>Like <see cref="Bytes(int)"/>, for a column whose <see cref="Type"/> is known.</summary>
+    internal ReadOnlySpan<byte> Bytes(int column, SqlValueKind kind)
     {
         // Don't read a blob as text: SQLite would append a NUL and might reallocate the buffer.
         byte* bytes =
-            _library.ColumnType(_handle, column) == 4
-                ? _library.ColumnBlob(_handle, column)
-                : _library.ColumnText(_handle, column);
+            kind == SqlValueKind.Blob ? _library.ColumnBlob(_handle, column) : _library.ColumnText(_handle, column);
         if (bytes == null)
         {
             // Only the error code distinguishes NULL from a failed conversion
