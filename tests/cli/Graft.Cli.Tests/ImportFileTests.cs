@@ -418,7 +418,10 @@ public sealed class ImportFileTests : IDisposable
 
         var target = ImportTarget.Of(Read(text, new ImportOptions { ExistingColumns = there }), "t", there, []);
 
-        Assert.Equal($"INSERT INTO \"t\"({names}) VALUES(?,?)", target.Insert);
+        Assert.Equal(
+            $"INSERT INTO \"t\"({names}) VALUES(?,?)",
+            new RowInsert(target).StepOf(new ImportRow(1, [])).Statement.Sql
+        );
         Assert.Equal(stored, string.Join(',', target.Stored));
         Assert.Equal(
             text == "3,4\n" ? [] : ["total is a generated column of t, so the values in the file are ignored"],

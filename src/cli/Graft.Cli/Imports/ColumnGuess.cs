@@ -18,6 +18,7 @@ internal sealed class ColumnGuess
     private bool _usesComma;
     private bool _hasAmbiguousPoint;
     private bool _hasEmptyText;
+    private bool _hasShortInteger;
     private bool _looksNumeric = true;
     private bool _hasTypedInteger;
     private bool _hasTypedReal;
@@ -112,7 +113,19 @@ internal sealed class ColumnGuess
             return;
         }
 
+        // The first short integer has set every flag that depends only on that form.
+        bool isShortInteger =
+            text.Length <= NumberStats.LongestExact && text is [not '-', ..] && NumberText.IsInteger(text);
+        if (isShortInteger && _hasShortInteger)
+        {
+            HasYearsOnly = HasYearsOnly && HeaderGuess.IsYear(text);
+            _withPoint.AddSimilar();
+            _withComma.AddSimilar();
+            return;
+        }
+
         var cell = new FileCell(text, line);
+        _hasShortInteger |= isShortInteger;
         HasValues = true;
         Notations.Add(cell);
         if (text.Length == 0)
@@ -127,9 +140,9 @@ internal sealed class ColumnGuess
             return;
         }
 
-        HasYearsOnly &= HeaderGuess.IsYear(text);
+        HasYearsOnly = HasYearsOnly && HeaderGuess.IsYear(text);
         HasAddressesOnly = HasAddressesOnly && NumberText.IsAddress(text);
-        _looksNumeric &= number is not null || NumberText.LooksLikeNumber(text);
+        _looksNumeric = _looksNumeric && (number is not null || NumberText.LooksLikeNumber(text));
         _withPoint.Add(cell, number);
         _withComma.Add(
             cell,

@@ -69,6 +69,11 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
             return value;
         }
 
+        if (!_takesBlobs && !_takesNonFinite && IsInSqliteNotation(value.Bytes.Span))
+        {
+            return value;
+        }
+
         string text = value.Text;
         if (_takesBlobs)
         {
@@ -199,6 +204,20 @@ internal sealed class ColumnPlan(TableColumn column, ColumnGuess guess, bool isN
                         : keep
                 );
         }
+    }
+
+    // Most numbers are such, and needn't be parsed.
+    private bool IsInSqliteNotation(ReadOnlySpan<byte> text)
+    {
+        ReadOnlySpan<byte> digits = text is [(byte)'-', .. var rest] ? rest : text;
+        int other = digits.IndexOfAnyExceptInRange((byte)'0', (byte)'9');
+        return other < 0
+            ? !digits.IsEmpty
+            : other > 0
+                && digits[other] == '.'
+                && !_stats.HasDecimalComma
+                && text.Length <= LongestExact
+                && !digits[(other + 1)..].ContainsAnyExceptInRange((byte)'0', (byte)'9');
     }
 
     private string? ExplainRounding() =>

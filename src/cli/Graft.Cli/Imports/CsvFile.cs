@@ -56,20 +56,7 @@ internal sealed class CsvFile : RowFile
         + $", {Source.EncodingName}, {(HasNames ? "with a header row" : "no header row")}";
 
     internal override IEnumerable<ImportRow> ReadRows() =>
-        ReadData(NewLineCheck())
-            .Select(row => new ImportRow(
-                row.Line,
-                [
-                    .. row
-                        .Cells.Select(
-                            (cell, column) =>
-                                ValueOf(cell) is not { } text || (text.Length == 0 && _isEmptyForNull[column])
-                                    ? SqlValue.Null
-                                    : SqlValue.FromText(text)
-                        )
-                        .Where((_, column) => !_isLeftOut[column]),
-                ]
-            ));
+        ReadData(NewLineCheck()).Select(row => new ImportRow(row.Line, ValuesOf(row.Cells)));
 
     private protected override void Survey()
     {
@@ -162,8 +149,25 @@ internal sealed class CsvFile : RowFile
         bool MayBeNumeric(int column) => targets[column] is not { IsNumeric: false };
     }
 
-    private string? ValueOf(string? cell) =>
-        cell is not null && _options.Nulls.Contains(cell, StringComparer.Ordinal) ? null : cell;
+    private string? ValueOf(string? cell) => cell is not null && _options.IsNull(cell) ? null : cell;
+
+    private SqlValue[] ValuesOf(string?[] cells)
+    {
+        var values = new SqlValue[Columns.Count];
+        int at = 0;
+        for (int column = 0; column < cells.Length; column++)
+        {
+            if (!_isLeftOut[column])
+            {
+                values[at++] =
+                    ValueOf(cells[column]) is not { } text || (text.Length == 0 && _isEmptyForNull[column])
+                        ? SqlValue.Null
+                        : Texts.Add(text);
+            }
+        }
+
+        return values;
+    }
 
     // Returns the column names. Unnamed columns have a null or empty name.
     private string?[] FindNames()
@@ -298,12 +302,11 @@ internal sealed class CsvFile : RowFile
     private static string FirstLine(TextSource source, long skipped)
     {
         using StreamReader text = source.OpenText();
-        new CsvReader(text, default).SkipLines(skipped);
+        var reader = new CsvReader(text, default);
+        reader.SkipLines(skipped);
 
         // Only a line such as "sep=;" matters, and the real first line may be of any length.
-        Span<char> start = stackalloc char[8];
-        start = start[..text.ReadBlock(start)];
-        return new string(start.IndexOfAny('\r', '\n') is >= 0 and var end ? start[..end] : start);
+        return reader.PeekLine(lengthMax: 8);
     }
 
     private CsvReader Open(StreamReader text)

@@ -15,7 +15,13 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
     /// <summary>The maximum number of characters in a record. Rows are limited to 64 MiB.</summary>
     internal const int RecordLengthMax = 64 << 20;
 
+    private const int BufferLength = 1 << 14;
+
+    private readonly char[] _buffer = new char[BufferLength];
     private readonly StringBuilder _cell = new();
+    private readonly List<string?> _cells = [];
+    private int _start;
+    private int _end;
     private int _recordLength;
 
     /// <summary>The one-based line number on which the last record started.</summary>
@@ -30,24 +36,37 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
 
     private long Lines { get; set; } = 1;
 
+    /// <summary>The unread characters in the buffer. Empty only at the end of the input.</summary>
+    private ReadOnlySpan<char> Rest => Peek() < 0 ? [] : _buffer.AsSpan(_start, _end - _start);
+
     /// <summary>Skips lines that are not part of the table.</summary>
     internal void SkipLines(long count)
     {
-        for (; count > 0 && input.Peek() >= 0; count--)
+        for (; count > 0 && Peek() >= 0; count--)
         {
-            while (input.Peek() is not (< 0 or '\r' or '\n'))
+            while (Peek() is not (< 0 or '\r' or '\n'))
             {
-                _ = input.Read();
+                _start++;
             }
 
             TakeLineEnd();
         }
     }
 
+    /// <summary>Returns the start of the next line without consuming it.</summary>
+    internal string PeekLine(int lengthMax)
+    {
+        _buffer.AsSpan(_start.._end).CopyTo(_buffer);
+        (_start, _end) = (0, _end - _start);
+        _end += input.ReadBlock(_buffer.AsSpan(_end));
+        ReadOnlySpan<char> start = _buffer.AsSpan(0, Math.Min(_end, lengthMax));
+        return new string(start.IndexOfAny('\r', '\n') is >= 0 and var end ? start[..end] : start);
+    }
+
     /// <summary>Reads the next line if it is empty.</summary>
     internal bool TryReadEmptyLine()
     {
-        if (input.Peek() is not ('\r' or '\n'))
+        if (Peek() is not ('\r' or '\n'))
         {
             return false;
         }
@@ -64,12 +83,12 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
     /// </exception>
     internal string?[]? Read()
     {
-        while (!shape.HasEscapes && input.Peek() is '\r' or '\n')
+        while (!shape.HasEscapes && Peek() is '\r' or '\n')
         {
             TakeLineEnd();
         }
 
-        return input.Peek() < 0 ? null
+        return Peek() < 0 ? null
             : shape.HasEscapes ? ReadEscaped()
             : ReadRecord();
     }
@@ -85,7 +104,7 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
 
         while (TryReadEmptyLine()) { }
 
-        return input.Peek() < 0
+        return Peek() < 0
             ? null
             : throw new FormatException(
                 $"line {Words.Number(Lines)} follows the end marker {CopyText.End}; put each table in its own file"
@@ -95,21 +114,21 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
     private string?[] ReadRecord()
     {
         (Line, _recordLength) = (Lines, 0);
-        var cells = new List<string?>();
+        _cells.Clear();
         while (true)
         {
-            if (cells.Count == CellsMax)
+            if (_cells.Count == CellsMax)
             {
                 throw new FormatException(
                     $"line {Words.Number(Line)} has more than {Words.Number(CellsMax)} cells; check --separator"
                 );
             }
 
-            cells.Add(ReadCell());
-            int next = input.Peek();
+            _cells.Add(ReadCell());
+            int next = Peek();
             if (next == shape.Separator)
             {
-                _ = input.Read();
+                _start++;
                 TakeSpace();
                 continue;
             }
@@ -119,77 +138,138 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
                 TakeLineEnd();
             }
 
-            return [.. cells];
+            return _cells.ToArray();
         }
     }
 
     private string? ReadCell()
     {
-        _cell.Clear();
-        bool isQuoted = shape.HasQuotes && input.Peek() == '"';
-        if (isQuoted)
+        if (!shape.HasQuotes || Peek() != '"')
         {
-            _ = input.Read();
-            ReadQuoted();
+            return ReadUnquoted();
         }
 
-        while (input.Peek() is var next && next >= 0 && next != shape.Separator && next is not ('\r' or '\n'))
+        _start++;
+        string cell = ReadQuoted();
+        while (!IsEndOfCell(Peek()))
         {
-            if (!isQuoted)
-            {
-                Append((char)next);
-            }
-            else if (next != ' ')
+            if (Take() != ' ')
             {
                 throw Misplaced();
             }
-
-            _ = input.Read();
-            if (shape.HasEscapes && next == '\\' && input.Peek() >= 0)
-            {
-                Append((char)input.Read());
-            }
         }
 
-        return _cell.Length > 0 || isQuoted ? _cell.ToString() : null;
+        return cell;
     }
 
-    private void ReadQuoted()
+    private string? ReadUnquoted()
     {
         while (true)
         {
-            int read = input.Read();
-            switch (read)
+            ReadOnlySpan<char> rest = Rest;
+            int end = rest.IndexOfAny(shape.Separator, '\r', '\n');
+            ReadOnlySpan<char> text = end < 0 ? rest : rest[..end];
+            _start += text.Length;
+
+            // A backslash makes the next character a part of the cell, unless it is itself escaped.
+            if (shape.HasEscapes && (text.Length - text.TrimEnd('\\').Length) % 2 == 1)
             {
-                case < 0:
-                    throw new FormatException(
-                        $"line {Words.Number(Line)}: unterminated quoted cell; use --no-quotes to treat quotes as text"
-                    );
-                case '"' when input.Peek() == '"':
-                    _ = input.Read();
-                    Append('"');
-                    break;
-                case '"':
-                    return;
-                default:
-                    Lines += read == '\n' || (read == '\r' && input.Peek() != '\n') ? 1 : 0;
-                    Append((char)read);
-                    break;
+                Append(text);
+                Append(Peek() < 0 ? [] : _buffer.AsSpan(_start++, 1));
+            }
+            else if (end < 0 && !rest.IsEmpty)
+            {
+                Append(text);
+            }
+            else
+            {
+                return text.IsEmpty && _cell.Length == 0 ? null : EndCell(text);
             }
         }
     }
 
-    private void Append(char character)
+    private string ReadQuoted()
     {
-        if (++_recordLength > RecordLengthMax)
+        while (true)
+        {
+            ReadOnlySpan<char> rest = Rest;
+            if (rest.IsEmpty)
+            {
+                throw new FormatException(
+                    $"line {Words.Number(Line)}: unterminated quoted cell; use --no-quotes to treat quotes as text"
+                );
+            }
+
+            int end = rest.IndexOfAny('"', '\r', '\n');
+            Append(end < 0 ? rest : rest[..end]);
+            _start += end < 0 ? rest.Length : end;
+            if (end < 0)
+            {
+                continue;
+            }
+
+            char special = (char)Take();
+            if (special != '"')
+            {
+                Lines += special == '\n' || Peek() != '\n' ? 1 : 0;
+            }
+            else if (Peek() == '"')
+            {
+                _start++;
+            }
+            else
+            {
+                return EndCell([]);
+            }
+
+            Append([special]);
+        }
+    }
+
+    private bool IsEndOfCell(int next) => next == shape.Separator || next is < 0 or '\r' or '\n';
+
+    private int Peek()
+    {
+        if (_start == _end)
+        {
+            (_start, _end) = (0, input.Read(_buffer));
+        }
+
+        return _start < _end ? _buffer[_start] : -1;
+    }
+
+    private int Take() => Peek() < 0 ? -1 : _buffer[_start++];
+
+    // Most cells are in one piece, and are copied only once.
+    private string EndCell(ReadOnlySpan<char> last)
+    {
+        AddToRecord(last.Length);
+        if (_cell.Length == 0)
+        {
+            return new string(last);
+        }
+
+        string cell = _cell.Append(last).ToString();
+        _cell.Clear();
+        return cell;
+    }
+
+    private void Append(ReadOnlySpan<char> text)
+    {
+        AddToRecord(text.Length);
+        _cell.Append(text);
+    }
+
+    private void AddToRecord(int length)
+    {
+        _recordLength += length;
+        if (_recordLength > RecordLengthMax)
         {
             throw new FormatException(
                 $"line {Words.Number(Line)}: the record exceeds the row size limit of {RecordLengthMax >> 20} MiB; "
                     + $"check for an unterminated quote"
             );
         }
-
-        _cell.Append(character);
     }
 
     private FormatException Misplaced() =>
@@ -200,20 +280,21 @@ internal sealed class CsvReader(TextReader input, CsvShape shape)
 
     private void TakeSpace()
     {
-        bool isSpace = input.Peek() == ' ';
+        int next = Peek();
+        bool isSpace = next == ' ';
         HasSpacedSeparator |= isSpace;
-        HasBareSeparator |= input.Peek() is not (' ' or '"' or '\r' or '\n' or < 0);
+        HasBareSeparator |= next is not (' ' or '"' or '\r' or '\n' or < 0);
         if (isSpace && shape.SkipsSpace)
         {
-            _ = input.Read();
+            _start++;
         }
     }
 
     private void TakeLineEnd()
     {
-        if (input.Read() == '\r' && input.Peek() == '\n')
+        if (Take() == '\r' && Peek() == '\n')
         {
-            _ = input.Read();
+            _start++;
         }
 
         Lines++;

@@ -49,6 +49,9 @@ internal sealed record ImportOptions
     /// <summary>The columns and types of the target table, or empty for a new table.</summary>
     internal IReadOnlyList<TableColumn> ExistingColumns { get; init; } = [];
 
+    /// <summary>Whether a text is one of <see cref="Nulls"/>.</summary>
+    internal bool IsNull(string text) => Nulls.Count > 0 && Nulls.Contains(text, StringComparer.Ordinal);
+
     /// <summary>Whether each cell of a record is the name of a column of the target table.</summary>
     internal bool AreColumnNames(string?[] cells) => Array.TrueForAll(cells, cell => Find(cell) is not null);
 

@@ -19,15 +19,16 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     private const int StepsMax = 2000;
     private static readonly SqlStatement DeferForeignKeys = new("PRAGMA defer_foreign_keys=ON");
 
-    private readonly List<ImportStep> _batch = [];
     private readonly ClientBackend _backend = new(run, connection.Client) { ResolvesTimeouts = true };
     private readonly ConnectionMemory _memory = new();
     private ConnectionStatement? _last;
-    private long _size;
     private long _skipped;
 
     /// <summary>The number of steps imported so far, counted from the start of the file.</summary>
     internal long Done { get; private set; }
+
+    /// <summary>The source of the steps, if they are rows.</summary>
+    internal RowInsert? Rows { get; init; }
 
     internal int Requests { get; private set; }
 
@@ -52,72 +53,153 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     {
         using var bar = new TransferBar(run, "importing", total, count => Words.Count(count, noun));
         Done = _skipped = skip;
-        List<ImportStep> joined = [];
-        long joinedSize = 0;
-        foreach (ImportStep step in steps)
+
+        // The next batch is built while one is in flight, but is sent only after that one has been stored.
+        Task sending = Task.CompletedTask;
+        try
         {
-            if (skip-- > 0)
+            foreach ((List<ImportStep> batch, long size) in InBatches(SkipFirst(steps, skip)))
             {
-                Skip(step);
-                continue;
+                await sending;
+                bar.Report(Done);
+                sending = FlushAsync(batch, size, first, cancellation);
+                first = null;
             }
-
-            if (!step.JoinsPrevious)
-            {
-                await AddJoinedAsync();
-            }
-
-            joined.Add(step);
-            joinedSize += step.Size;
+        }
+        finally
+        {
+            await sending;
         }
 
-        await AddJoinedAsync();
-        if (_batch.Count > 0 || first is not null)
+        if (first is not null)
         {
-            await FlushAsync(first, cancellation);
+            await FlushAsync([], 0, first, cancellation);
         }
 
         await ImportStatistics.UpdateAsync(run, connection, Done, cancellation);
+    }
 
-        // Steps that must stay together get a request of their own if they exceed a batch.
-        async ValueTask AddJoinedAsync()
+    // Steps that must stay together get a request of their own if they exceed a batch.
+    private static IEnumerable<(List<ImportStep> Steps, long Size)> InBatches(IEnumerable<ImportStep> steps)
+    {
+        List<ImportStep> batch = [];
+        List<ImportStep> joined = [];
+        (long size, long joinedSize) = (0, 0);
+        using IEnumerator<ImportStep> next = steps.GetEnumerator();
+        for (bool hasNext = next.MoveNext(); hasNext; )
         {
+            do
+            {
+                joined.Add(next.Current);
+                joinedSize += next.Current.Size;
+                hasNext = next.MoveNext();
+            } while (hasNext && next.Current.JoinsPrevious);
+
             if (
-                _batch.Count > 0
-                && joined.Count > 0
+                batch.Count > 0
                 && (
-                    !FitsBatch(_batch.Count + joined.Count, _size + joinedSize)
-                    || _batch[0].AreKeysOff != joined[0].AreKeysOff
+                    !FitsBatch(batch.Count + joined.Count, size + joinedSize)
+                    || batch[0].AreKeysOff != joined[0].AreKeysOff
                 )
             )
             {
-                first = await FlushAsync(first, cancellation);
-                bar.Report(Done);
+                yield return (batch, size);
+                (batch, size) = (new(Math.Min(batch.Count, StepsMax)), 0);
             }
 
-            _batch.AddRange(joined);
-            _size += joinedSize;
+            batch.AddRange(joined);
             joined.Clear();
-            joinedSize = 0;
+            (size, joinedSize) = (size + joinedSize, 0);
+        }
+
+        if (batch.Count > 0)
+        {
+            yield return (batch, size);
         }
     }
 
-    private async Task<SqlStatement?> FlushAsync(SqlStatement? first, CancellationToken cancellation)
+    private IEnumerable<ImportStep> SkipFirst(IEnumerable<ImportStep> steps, long count)
+    {
+        foreach (ImportStep step in steps)
+        {
+            if (count-- > 0)
+            {
+                Skip(step);
+            }
+            else
+            {
+                yield return step;
+            }
+        }
+    }
+
+    private async Task FlushAsync(
+        List<ImportStep> batch,
+        long size,
+        SqlStatement? first,
+        CancellationToken cancellation
+    )
     {
         // Defer foreign key checks, except in the shell's open transaction, where the pragma would also affect all
         // later statements.
         SqlStatement?[] wanted = [run.Terminal.Transaction is null ? DeferForeignKeys : null, first];
         SqlStatement[] before = [.. wanted.OfType<SqlStatement>()];
-        SqlStatement[] statements = [.. before, .. _batch.Select(static step => step.Statement)];
-        bool isLargeTransaction = _batch.Count > 1 && !FitsBatch(_batch.Count, _size);
+        bool isLargeTransaction = batch.Count > 1 && !FitsBatch(batch.Count, size);
         _backend.RunsScript = () => isLargeTransaction;
-        _memory.Pragmas = _batch is [{ AreKeysOff: true }, ..]
+        _memory.Pragmas = batch is [{ AreKeysOff: true }, ..]
             ? _memory.Pragmas | PragmaFlags.ForeignKeysOff
             : _memory.Pragmas & ~PragmaFlags.ForeignKeysOff;
-        SqlAnswer answer;
+
+        // A statement with several rows is faster, but its error doesn't identify the row. The failed request has no
+        // effect, so it is repeated row by row. In the shell, the error might already have ended the transaction.
+        SqlAnswer? answer = null;
+        if (run.Terminal.Transaction is null && Rows?.Join(batch) is { } joined && joined.Count < batch.Count)
+        {
+            answer = await CallAsync([.. before, .. joined], batch, cancellation);
+        }
+
+        if (answer is null || answer.FirstFailure is { Item: >= 0 })
+        {
+            answer = await CallAsync([.. before, .. batch.Select(static step => step.Statement)], batch, cancellation);
+        }
+
+        if (answer.FirstFailure is { } failure)
+        {
+            int at = failure.Item - before.Length;
+            bool isOfParent = failure.Code == ResultCode.ConstraintForeignKey;
+            string where = at >= 0 && at < batch.Count && !isOfParent ? $"line {Words.Number(batch[at].Line)}: " : "";
+            throw new FailureException(
+                WithProgress(
+                    new Failure(FailureCode.Sql, $"{where}{failure.Message}")
+                    {
+                        // Foreign keys are checked after the last step, which may not be the one that violates them.
+                        Facts = isOfParent
+                            ?
+                            [
+                                $"one of lines {Words.Number(batch[0].Line)} to {Words.Number(batch[^1].Line)} "
+                                    + "references a row that does not exist",
+                            ]
+                            : [],
+                    },
+                    batch,
+                    mayFitIfSplit: isLargeTransaction && SqlUnit.IsTooExpensive(failure.Message)
+                )
+            );
+        }
+
+        Done += batch.Count;
+        Requests++;
+    }
+
+    private async Task<SqlAnswer> CallAsync(
+        SqlStatement[] statements,
+        List<ImportStep> batch,
+        CancellationToken cancellation
+    )
+    {
         try
         {
-            answer = run.Terminal.Transaction is { } transaction
+            return run.Terminal.Transaction is { } transaction
                 ? await transaction(statements, cancellation)
                 : await connection.CallAsync(
                     CallKind.Write,
@@ -127,37 +209,8 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
         }
         catch (FailureException failed)
         {
-            throw new FailureException(WithProgress(failed.Failure));
+            throw new FailureException(WithProgress(failed.Failure, batch));
         }
-
-        if (answer.FirstFailure is { } failure)
-        {
-            int at = failure.Item - before.Length;
-            bool isOfParent = failure.Code == ResultCode.ConstraintForeignKey;
-            string where = at >= 0 && at < _batch.Count && !isOfParent ? $"line {Words.Number(_batch[at].Line)}: " : "";
-            throw new FailureException(
-                WithProgress(
-                    new Failure(FailureCode.Sql, $"{where}{failure.Message}")
-                    {
-                        // Foreign keys are checked after the last step, which may not be the one that violates them.
-                        Facts = isOfParent
-                            ?
-                            [
-                                $"one of lines {Words.Number(_batch[0].Line)} to {Words.Number(_batch[^1].Line)} "
-                                    + "references a row that does not exist",
-                            ]
-                            : [],
-                    },
-                    mayFitIfSplit: isLargeTransaction && SqlUnit.IsTooExpensive(failure.Message)
-                )
-            );
-        }
-
-        Done += _batch.Count;
-        Requests++;
-        _batch.Clear();
-        _size = 0;
-        return null;
     }
 
     // A resumed import has the pragmas of the skipped statements, but not their counters and temporary objects.
@@ -192,7 +245,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
         return (await sql.ExecuteAsync([.. statements.Select(Classify)], ExecutionOptions.Atomic, cancellation)).First;
     }
 
-    private Failure WithProgress(Failure failure, bool mayFitIfSplit = false)
+    private Failure WithProgress(Failure failure, List<ImportStep> batch, bool mayFitIfSplit = false)
     {
         if (run.Terminal.Transaction is not null)
         {
@@ -213,7 +266,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
             $"{resumeCommand} --skip {Done.ToString(CultureInfo.InvariantCulture)}{run.Seeds.CommandSuffix}";
         bool isUnknown = failure.Outcome == Outcome.Unknown;
         string remainder = isUnknown
-            ? $"the outcome of the next {Words.Count(_batch.Count, noun)} is unknown: "
+            ? $"the outcome of the next {Words.Count(batch.Count, noun)} is unknown: "
                 + "check the database before resuming"
             : "the rest of the file was not";
         return failure with
@@ -224,7 +277,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
                 Done == 0 ? $"no {noun} {(isUnknown ? $"is known to have been imported; {remainder}" : "was imported")}"
                 : Done == 1 ? $"the first {noun} was imported; {remainder}"
                 : $"the first {Words.Count(Done, noun)} were imported; {remainder}",
-                .. Done > 0 && noun == StatementNoun && _batch is [var next, ..] ? [DescribePosition(next)] : none,
+                .. Done > 0 && noun == StatementNoun && batch is [var next, ..] ? [DescribePosition(next)] : none,
             ],
 
             // Repeating the command would repeat the stored batches.

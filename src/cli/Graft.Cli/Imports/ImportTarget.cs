@@ -54,17 +54,7 @@ internal sealed class ImportTarget
             : null;
 
     /// <summary>The indexes of the file's columns that are stored.</summary>
-    internal IReadOnlyList<int> Stored => [.. Enumerable.Range(0, Columns.Count).Where(at => !Columns[at].IsGenerated)];
-
-    internal string Insert
-    {
-        get
-        {
-            IReadOnlyList<int> stored = Stored;
-            return $"INSERT INTO {Quoted(Table)}({string.Join(',', stored.Select(at => Quoted(Columns[at].Name)))}) "
-                + $"VALUES({string.Join(',', stored.Select(at => Columns[at].VectorParameter ?? "?"))})";
-        }
-    }
+    internal int[] Stored => [.. Enumerable.Range(0, Columns.Count).Where(at => !Columns[at].IsGenerated)];
 
     /// <summary>Gives the specified types to the columns of an existing table that have none.</summary>
     /// <exception cref="FailureException">The table lacks a specified column, or declares its type.</exception>

@@ -7,6 +7,8 @@ namespace Graft.Cli;
 /// <summary>Reads the JSON values of a file: one per line, or any number of indented ones.</summary>
 internal sealed partial class JsonDocuments(TextSource source)
 {
+    private bool _hasOneValuePerLine = true;
+
     /// <summary>Whether a <c>NaN</c> was read as null.</summary>
     internal bool HasNaN { get; private set; }
 
@@ -30,7 +32,8 @@ internal sealed partial class JsonDocuments(TextSource source)
             for (int at = SkipSpace(json, 0); at < json.Length; at = SkipSpace(json, at))
             {
                 (current, counted) = (current + json.AsSpan(counted..at).Count((byte)'\n'), at);
-                using JsonDocument document = Parse(json, ref at, current);
+                using JsonDocument document = (continues ? null : TryParseLine(json, ref at))
+                    ?? Parse(json, ref at, current);
                 yield return (current, document.RootElement);
             }
 
@@ -40,6 +43,27 @@ internal sealed partial class JsonDocuments(TextSource source)
 
     private static int SkipSpace(byte[] json, int at) =>
         json.AsSpan(at).IndexOfAnyExcept(" \t\r\n"u8) is >= 0 and var length ? at + length : json.Length;
+
+    // Parse reads a value twice, the first time to find its end.
+    private JsonDocument? TryParseLine(byte[] json, ref int at)
+    {
+        if (!_hasOneValuePerLine)
+        {
+            return null;
+        }
+
+        try
+        {
+            var document = JsonDocument.Parse(json.AsMemory(at));
+            at = json.Length;
+            return document;
+        }
+        catch (JsonException)
+        {
+            _hasOneValuePerLine = false;
+            return null;
+        }
+    }
 
     private static JsonDocument Parse(byte[] json, ref int at, long line)
     {

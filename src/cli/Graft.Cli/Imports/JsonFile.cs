@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using Graft.Sqlite;
 
@@ -8,6 +9,11 @@ namespace Graft.Cli;
 internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFile(source)
 {
     private readonly JsonDocuments _documents = new(source);
+    private readonly List<(byte[] Key, int Column)> _keys = [];
+
+    // For each column, the number of the last object that had a value for it.
+    private readonly long[] _lastObjects = new long[ColumnsMax];
+    private long _objects;
     private bool _hasList;
     private bool _hasPrintedReal;
     private bool _hasLongDecimal;
@@ -41,12 +47,12 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
             {
                 foreach ((int at, JsonElement row) in _result.Rows.Index())
                 {
-                    yield return new ImportRow(at + 1, ValuesOf(_result, row, $"row {Words.Number(at + 1L)}"));
+                    yield return new ImportRow(at + 1, ValuesOf(_result, row, new("row", at + 1)));
                 }
             }
             else if (_result.IsRow(root))
             {
-                yield return new ImportRow(line, ValuesOf(_result, root, $"line {Words.Number(line)}"));
+                yield return new ImportRow(line, ValuesOf(_result, root, new("line", line)));
             }
 
             isFirst = false;
@@ -54,19 +60,19 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
 
         IEnumerable<ImportRow> RowsOf(long line, JsonElement root)
         {
-            string location = $"line {Words.Number(line)}";
+            var location = new JsonLocation("line", line);
             bool isArray = root.ValueKind == JsonValueKind.Array;
             IEnumerable<JsonElement> items = isArray ? root.EnumerateArray() : [root];
             if (options.RowsPath is { } path and not JsonRowList.Self)
             {
-                (items, isArray) = (items.SelectMany(each => JsonRowList.Select(each, path, location)), true);
+                (items, isArray) = (items.SelectMany(each => JsonRowList.Select(each, path, $"{location}")), true);
             }
 
             _hasList |= isArray;
             foreach (JsonElement item in items)
             {
                 elements++;
-                SqlValue[] values = ValuesOf(item, isArray ? $"element {Words.Number(elements)}" : location);
+                SqlValue[] values = ValuesOf(item, isArray ? new("element", elements) : location);
                 _doubt =
                     elements == 1 && options.RowsPath is null ? JsonRowList.FindDoubt(item, $"on {location}") : null;
                 yield return new ImportRow(isArray ? elements : line, values);
@@ -84,6 +90,7 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
         {
             _keepsAllDigits = true;
             Clear();
+            _keys.Clear();
             GuessTypes();
         }
 
@@ -159,10 +166,10 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
         return result;
     }
 
-    private SqlValue[] ValuesOf(JsonResult result, JsonElement row, string location) =>
+    private SqlValue[] ValuesOf(JsonResult result, JsonElement row, JsonLocation location) =>
         [.. result.CellsOf(row, location).Select(cell => Untag(cell, location) ?? ValueOf(cell))];
 
-    private SqlValue[] ValuesOf(JsonElement element, string location)
+    private SqlValue[] ValuesOf(JsonElement element, JsonLocation location)
     {
         if (element.ValueKind != JsonValueKind.Object)
         {
@@ -170,18 +177,19 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
         }
 
         var values = new SqlValue[Columns.Count];
-        var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        int position = 0;
+        _objects++;
         foreach (JsonProperty property in element.EnumerateObject())
         {
-            string name = property.Name;
-            if (!seen.Add(name))
+            int column = IndexOf(property, position++);
+            if (_lastObjects[column] == _objects)
             {
                 throw new FormatException(
-                    $"{location} has the duplicate key '{name}'; column names are case-insensitive"
+                    $"{location} has the duplicate key '{property.Name}'; column names are case-insensitive"
                 );
             }
 
-            int column = IndexOf(name);
+            _lastObjects[column] = _objects;
             if (column >= values.Length)
             {
                 Array.Resize(ref values, column + 1);
@@ -193,6 +201,22 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
         }
 
         return values;
+    }
+
+    // Objects usually have the same keys in the same order, so most keys needn't be decoded and looked up.
+    private int IndexOf(JsonProperty property, int position)
+    {
+        ReadOnlySpan<byte> key = JsonMarshal.GetRawUtf8PropertyName(property);
+        if (position == _keys.Count)
+        {
+            _keys.Add((key.ToArray(), IndexOf(property.Name)));
+        }
+        else if (!key.SequenceEqual(_keys[position].Key))
+        {
+            _keys[position] = (key.ToArray(), IndexOf(property.Name));
+        }
+
+        return _keys[position].Column;
     }
 
     private int IndexOf(string name)
@@ -207,7 +231,7 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
     }
 
     // Reads a value such as {"$blob":"AP8="}, or returns null for any other JSON.
-    private static SqlValue? Untag(JsonElement value, string location)
+    private static SqlValue? Untag(JsonElement value, JsonLocation location)
     {
         if (
             value.ValueKind != JsonValueKind.Object
@@ -240,8 +264,7 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
             case JsonValueKind.False:
                 return SqlValue.FromInteger(0);
             case JsonValueKind.String:
-                string text = value.GetString()!;
-                return options.Nulls.Contains(text, StringComparer.Ordinal) ? SqlValue.Null : SqlValue.FromText(text);
+                return TextOf(value);
             case JsonValueKind.Number when value.TryGetInt64(out long integer):
                 return SqlValue.FromInteger(integer);
             case JsonValueKind.Number:
@@ -249,6 +272,13 @@ internal sealed class JsonFile(TextSource source, ImportOptions options) : RowFi
             default:
                 return SqlValue.FromText(value.GetRawText());
         }
+    }
+
+    private SqlValue TextOf(JsonElement value)
+    {
+        ReadOnlySpan<byte> raw = JsonMarshal.GetRawUtf8Value(value)[1..^1];
+        SqlValue text = raw.Contains((byte)'\\') ? SqlValue.FromText(value.GetString()!) : Texts.Add(raw);
+        return options.Nulls.Count > 0 && options.IsNull(text.Text) ? SqlValue.Null : text;
     }
 
     private SqlValue NumberOf(string text)

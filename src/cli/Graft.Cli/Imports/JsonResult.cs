@@ -66,7 +66,7 @@ internal sealed class JsonResult
     }
 
     /// <summary>Returns a row's values in the order of <see cref="Columns"/>.</summary>
-    internal JsonElement[] CellsOf(JsonElement row, string location)
+    internal JsonElement[] CellsOf(JsonElement row, JsonLocation location)
     {
         JsonElement[] cells =
             row.ValueKind == JsonValueKind.Array

@@ -31,8 +31,13 @@ internal static class MissingValue
         "#NAME?",
     };
 
+    private static readonly int MarkerLengthMax = Markers.Max(static marker => marker.Length);
+
     /// <summary>Whether a cell is such a word, or only punctuation such as -, .., ? or ***.</summary>
     internal static bool IsMarker(string text) =>
         text.Trim() is { Length: > 0 } trimmed
-        && (Markers.Contains(trimmed) || !trimmed.AsSpan().ContainsAnyExcept(Punctuation));
+        && (
+            (trimmed.Length <= MarkerLengthMax && Markers.Contains(trimmed))
+            || !trimmed.AsSpan().ContainsAnyExcept(Punctuation)
+        );
 }

@@ -4,8 +4,8 @@ namespace Graft.Cli;
 /// <param name="hasDecimalComma">Whether a comma is the decimal separator.</param>
 internal sealed class NumberStats(bool hasDecimalComma)
 {
-    // A REAL preserves any number with up to this many digits.
-    private const int LongestExact = 15;
+    /// <summary>A REAL preserves any number with up to this many digits.</summary>
+    internal const int LongestExact = 15;
 
     private bool _hasInteger;
     private bool _hasFraction;
@@ -118,6 +118,9 @@ internal sealed class NumberStats(bool hasDecimalComma)
             LongInteger ??= isRoundedAsReal && number.IsInteger ? cell : null;
         }
     }
+
+    /// <summary>Counts a number that differs from an earlier one in nothing that this class records.</summary>
+    internal void AddSimilar() => Numbers++;
 
     private void AddDecimals(string text)
     {

@@ -11,8 +11,8 @@ internal abstract class RowFile(TextSource source)
     /// <summary>The message for an empty file, such as one left by a failed export.</summary>
     internal const string EmptyFileMessage = "the file is empty";
 
-    // The value of SQLITE_LIMIT_COLUMN on the nodes.
-    private const int ColumnsMax = 2_000;
+    /// <summary>The value of SQLITE_LIMIT_COLUMN on the nodes.</summary>
+    private protected const int ColumnsMax = 2_000;
 
     private readonly Dictionary<string, int> _positions = new(StringComparer.OrdinalIgnoreCase);
     private readonly List<string> _columns = [];
@@ -36,6 +36,8 @@ internal abstract class RowFile(TextSource source)
     internal List<string> Notes { get; } = [];
 
     private protected TextSource Source { get; } = source;
+
+    private protected TextArena Texts { get; } = new();
 
     /// <summary>Reads and analyzes the whole file.</summary>
     /// <exception cref="FailureException">A line can't be read.</exception>

@@ -20,13 +20,24 @@ internal static class StrayQuote
 
         // Other quoted cells must remain single cells.
         char separator = shape.Separator;
-        string[][] rows =
-        [
-            .. string.Join(separator, cells.Select(cell => HasLineBreak(cell) ? cell : cell?.Replace(separator, '_')))
-                .Split(['\r', '\n'], StringSplitOptions.RemoveEmptyEntries)
-                .Select(text => text.Split(separator)),
-        ];
-        if (rows.Length < 2 || !Array.TrueForAll(rows, row => row.Length == width))
+        string record = string.Join(
+            separator,
+            cells.Select(cell => HasLineBreak(cell) ? cell : cell?.Replace(separator, '_'))
+        );
+        List<string[]> rows = [];
+        foreach (Range range in record.AsSpan().SplitAny('\r', '\n'))
+        {
+            if (record[range] is { Length: > 0 } text)
+            {
+                rows.Add(text.Split(separator));
+                if (rows[^1].Length != width)
+                {
+                    return;
+                }
+            }
+        }
+
+        if (rows.Count < 2)
         {
             return;
         }
@@ -43,7 +54,7 @@ internal static class StrayQuote
         if (!isProse && NumberText.LooksLikeNumber(rows[0][0]) == NumberText.LooksLikeNumber(rows[^1][0]))
         {
             throw new FormatException(
-                $"line {Words.Number(line)}: a quoted cell joins {Words.Number(rows.Length)} lines that all look like "
+                $"line {Words.Number(line)}: a quoted cell joins {Words.Number(rows.Count)} lines that all look like "
                     + $"rows; use --no-quotes if the quotes are text, or {Flag} if the cell contains these lines"
             );
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 
 namespace Graft.Cli;
 
@@ -49,7 +50,12 @@ internal readonly record struct WrittenNumber(
     // Rewrites $5, 5 €, the negative amounts (5) and 5-, and full-width digits. Returns null for any other cell.
     private static string? Undecorate(string cell)
     {
-        if (cell.Length > DecoratedMax || !cell.Any(char.IsDigit))
+        bool isBare =
+            cell is [var start, ..]
+            && char.IsAsciiLetterOrDigit(start)
+            && char.IsAsciiLetterOrDigit(cell[^1])
+            && Ascii.IsValid(cell);
+        if (cell.Length > DecoratedMax || isBare || !cell.Any(char.IsDigit))
         {
             return null;
         }
@@ -94,26 +100,37 @@ internal readonly record struct WrittenNumber(
         int mark = rest.IndexOf(hasDecimalComma ? ',' : '.');
         ReadOnlySpan<char> whole = mark < 0 ? rest : rest[..mark];
         ReadOnlySpan<char> fraction = mark < 0 ? [] : rest[(mark + 1)..];
-        char group = whole.IndexOfAnyExceptInRange('0', '9') is >= 0 and var at ? whole[at] : '\0';
+        int at = whole.IndexOfAnyExceptInRange('0', '9');
+        char group = at >= 0 ? whole[at] : '\0';
         if (
             whole.Length + fraction.Length == 0
             || fraction.ContainsAnyExceptInRange('0', '9')
             || (e >= 0 && (power.IsEmpty || power.ContainsAnyExceptInRange('0', '9')))
-            || (whole.ContainsAnyExceptInRange('0', '9') && !HasThousands(whole, group))
+            || (at >= 0 && !HasThousands(whole, group))
         )
         {
             return null;
         }
 
-        string digits =
-            group == '\0' ? whole.ToString() : whole.ToString().Replace($"{group}", "", StringComparison.Ordinal);
-        string text = string.Concat(sign is '\0' or '+' ? "" : "-", digits, mark < 0 ? "" : ".", fraction);
-        text = e < 0 ? text : string.Concat(text, "e", exponent);
+        string text = cell;
+        if (
+            group != '\0'
+            || e >= 0
+            || (hasDecimalComma && mark >= 0)
+            || rest.Length + (sign == '-' ? 1 : 0) < cell.Length
+        )
+        {
+            string digits =
+                group == '\0' ? whole.ToString() : whole.ToString().Replace($"{group}", "", StringComparison.Ordinal);
+            text = string.Concat(sign is '\0' or '+' ? "" : "-", digits, mark < 0 ? "" : ".", fraction);
+            text = e < 0 ? text : string.Concat(text, "e", exponent);
+        }
+
         bool isInteger = mark < 0 && e < 0;
         Resemblance doubt =
             whole is ['0', _, ..]
-            || (isInteger && !long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
-            || (isInteger && whole.Count('.') == 3 && System.Net.IPAddress.TryParse(whole, out _))
+            || (isInteger && !NumberText.FitsInteger(text))
+            || (isInteger && group == '.' && whole.Count('.') == 3 && System.Net.IPAddress.TryParse(whole, out _))
                 ? Resemblance.Code
             : (isInteger && (sign == '+' || group == ' '))
             || (mark < 0 && e >= 0 && power.Length == exponent.Length && (whole.Length > 1 || power.Length > 2))
@@ -125,7 +142,11 @@ internal readonly record struct WrittenNumber(
     // The last group has three digits. The groups in the middle have three each, or two each as in India: 12,34,567.
     private static bool HasThousands(ReadOnlySpan<char> whole, char separator)
     {
-        if (separator is not (',' or '.' or '\'' or '\u2019' or ' ' or '\u00A0' or '\u202F' or '\u2009'))
+        if (
+            separator is not (',' or '.' or '\'' or '\u2019' or ' ' or '\u00A0' or '\u202F' or '\u2009')
+            || whole.IndexOf(separator) > 3
+            || whole.LastIndexOf(separator) != whole.Length - 4
+        )
         {
             return false;
         }
@@ -135,7 +156,6 @@ internal readonly record struct WrittenNumber(
         return Array.TrueForAll(groups, static digits => !digits.AsSpan().ContainsAnyExceptInRange('0', '9'))
             && groups[0] is [not '0', ..]
             && groups[0].Length <= size
-            && groups[^1].Length == 3
             && Array.TrueForAll(groups[1..^1], digits => digits.Length == size);
     }
 }

@@ -8,11 +8,13 @@ namespace Graft.Cli;
 /// </summary>
 internal static class NumberText
 {
-    // SQLite prints a REAL with this many digits, and with an exponent outside this range: printf("%!.15g"),
-    // https://sqlite.org/datatype3.html.
+    // SQLite prints a REAL with this many digits, and with an exponent if it needs more or is below 0.0001:
+    // printf("%!.15g"), https://sqlite.org/datatype3.html.
     private const int DigitsMax = 15;
-    private const double PlainMin = 1e-4;
-    private const double PlainMax = 1e15;
+    private const string BelowPlain = "0.0000";
+
+    // Every number with up to this many digits fits in 64 bits.
+    private const int IntegerDigits = 18;
 
     // The exact decimal form of a REAL never has more significant digits.
     private const int PrintedDigitsMax = 767;
@@ -20,9 +22,17 @@ internal static class NumberText
     private static readonly SearchValues<char> Written = SearchValues.Create("0123456789.,eE+-'\u00A0\u202F ");
 
     /// <summary>True for 7 and -12. False for 007, +49 and values beyond 64 bits.</summary>
-    internal static bool IsInteger(string text) =>
-        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long value)
-        && value.ToString(CultureInfo.InvariantCulture) == text;
+    internal static bool IsInteger(string text)
+    {
+        ReadOnlySpan<char> digits = text.AsSpan(text.StartsWith('-') ? 1 : 0);
+        return text == "0"
+            || (digits is [not '0', ..] && !digits.ContainsAnyExceptInRange('0', '9') && FitsInteger(text));
+    }
+
+    /// <summary>Whether digits with an optional sign fit in 64 bits.</summary>
+    internal static bool FitsInteger(string digits) =>
+        digits.Length <= IntegerDigits
+        || long.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _);
 
     /// <summary>True for 1.5 and 2.0. False for 1.50, 1e3 and .5.</summary>
     internal static bool IsReal(string text)
@@ -41,14 +51,9 @@ internal static class NumberText
 
         return !(digits[0] == '0' && point > 1)
             && (digits[^1] != '0' || digits.Length - point == 2)
-            && double.TryParse(
-                text,
-                NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint,
-                CultureInfo.InvariantCulture,
-                out double value
-            )
-            && Math.Abs(value) is >= PlainMin and < PlainMax or 0
-            && !(value == 0 && text[0] == '-');
+            && digits.LastIndexOf('.') == point
+            && !digits.StartsWith(BelowPlain, StringComparison.Ordinal)
+            && text != "-0.0";
     }
 
     /// <summary>
@@ -92,17 +97,26 @@ internal static class NumberText
     /// <param name="isReal">Whether the column stores only REAL values.</param>
     internal static bool IsRounded(string text, bool isReal)
     {
-        if (!isReal && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
+        if (
+            (text.Length <= DigitsMax && !text.AsSpan().ContainsAny('e', 'E'))
+            || (!isReal && long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
+        )
         {
             return false;
         }
 
         double value = double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+        string shortest = value.ToString("R", CultureInfo.InvariantCulture);
+        if (shortest == text)
+        {
+            return false;
+        }
+
         (string Digits, long Exponent) written = DigitsOf(text);
 
         // A program may print a REAL with more digits than necessary, such as 0.10000000000000001 for 0.1. The REAL
         // then reproduces all of those digits.
-        return written != DigitsOf(value.ToString("R", CultureInfo.InvariantCulture))
+        return written != DigitsOf(shortest)
             && !(
                 text.AsSpan().ContainsAny(".eE")
                 && written.Digits.Length is > DigitsMax and <= PrintedDigitsMax

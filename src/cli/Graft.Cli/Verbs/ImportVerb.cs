@@ -442,27 +442,9 @@ internal static class ImportVerb
         }
 
         run.Inform(plan.TrimEnd());
-        string insert = target.Insert;
-        IReadOnlyList<int> stored = target.Stored;
-        IEnumerable<ImportStep> steps = file.ReadRows()
-            .Select(row => new ImportStep(
-                row.Line,
-                new SqlStatement(
-                    insert,
-                    [
-                        .. stored.Select(at => new SqlParameter(
-                            null,
-                            at < row.Values.Length ? target.Convert(at, row.Values[at]) : SqlValue.Null
-                        )),
-                    ]
-                ),
-                insert.Length
-                    + 8
-                    + row.Values.Sum(static value =>
-                        value.Kind is SqlValueKind.Text or SqlValueKind.Blob ? value.Length + 4 : 10
-                    )
-            ));
-        var import = new ImportRun(run, connection, "row", ResumeCommand(run, source.Path, table));
+        var insert = new RowInsert(target);
+        IEnumerable<ImportStep> steps = file.ReadRows().Select(insert.StepOf);
+        var import = new ImportRun(run, connection, "row", ResumeCommand(run, source.Path, table)) { Rows = insert };
         await import.SendAsync(steps, skip, target.Make, file.Rows, cancellation);
         await ReportAsync(
             run,
