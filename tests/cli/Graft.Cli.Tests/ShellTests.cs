@@ -65,8 +65,13 @@ public sealed class ShellTests
     [InlineData("SELECT 1; /* a; */", false)]
     [InlineData("SELECT '/*'", false)]
     [InlineData("-- /*\n", false)]
-    public void A_comment_may_have_several_lines(string text, bool isOpen) =>
-        Assert.Equal(isOpen, SqlScript.EndsInComment(text));
+    public void A_comment_may_have_several_lines(string text, bool isOpen)
+    {
+        var pending = new PendingSql();
+        pending.Add(text);
+
+        Assert.Equal(isOpen, pending.Add("SELECT 2;").Count == 0);
+    }
 
     [Theory]
     [InlineData(" -- x\n /* y */ ; select 1", "SELECT")]

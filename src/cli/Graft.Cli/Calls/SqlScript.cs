@@ -50,17 +50,6 @@ internal static class SqlScript
         return Encoding.UTF8.GetCharCount(sql.AsSpan(0, tokens.Start));
     }
 
-    /// <summary>Whether the SQL ends inside a block comment.</summary>
-    internal static bool EndsInComment(string text)
-    {
-        // Only such a comment hides a token on the next line.
-        byte[] sql = Encoding.UTF8.GetBytes(text + "\n;");
-        var tokens = new SqlCursor(sql);
-        while (tokens.Next() && tokens.End < sql.Length) { }
-
-        return tokens.Text.IsEmpty;
-    }
-
     /// <summary>Returns the first word or symbol in upper case, or an empty string if there is none.</summary>
     internal static string FirstWord(string text) => StatementInfo.Of(text).Keyword;
 

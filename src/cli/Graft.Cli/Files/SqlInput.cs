@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using System.Text;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -125,14 +124,10 @@ internal sealed class SqlInput
     internal static async Task<string> ReadFileAsync(Invocation run, string path, CancellationToken cancellation)
     {
         using TextSource source = TextSource.Open(path, decrypt: BackupInput.ForText(run, path, cancellation));
-        try
+        return await source.ReadAsync(async () =>
         {
             using StreamReader text = source.OpenSql();
             return await text.ReadToEndAsync(cancellation);
-        }
-        catch (Exception unreadable) when (unreadable is IOException or DecoderFallbackException)
-        {
-            throw source.Unreadable(unreadable);
-        }
+        });
     }
 }

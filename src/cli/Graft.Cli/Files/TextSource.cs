@@ -157,6 +157,20 @@ internal sealed class TextSource : IDisposable
         return OpenText();
     }
 
+    /// <summary>Runs a read of this input.</summary>
+    /// <exception cref="FailureException">The read has failed.</exception>
+    internal async ValueTask<T> ReadAsync<T>(Func<ValueTask<T>> read)
+    {
+        try
+        {
+            return await read();
+        }
+        catch (Exception failed) when (failed is IOException or DecoderFallbackException)
+        {
+            throw Unreadable(failed);
+        }
+    }
+
     /// <summary>Converts a read error to a command failure.</summary>
     internal FailureException Unreadable(Exception exception) =>
         Unreadable(

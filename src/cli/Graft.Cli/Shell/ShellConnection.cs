@@ -1,10 +1,11 @@
+using System.Runtime.CompilerServices;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
 
 /// <summary>
 /// Adapts a <see cref="SqlConnection"/> to the shell. The writes of a script's transaction are buffered and sent as one
-/// request on <c>COMMIT</c>, because a dump has thousands of them. They run earlier if a result is needed.
+/// request on <c>COMMIT</c>, or in several calls if they are many. They run earlier if a result is needed.
 /// </summary>
 internal sealed class ShellConnection : IAsyncDisposable
 {
@@ -27,7 +28,7 @@ internal sealed class ShellConnection : IAsyncDisposable
     private readonly ShellSettings _settings;
     private readonly ClientBackend _backend;
     private readonly SqlConnection _sql;
-    private readonly List<ConnectionStatement> _buffered = [];
+    private StatementBuffer _buffered = new();
 
     // Whether the last transaction of a script began with writes, as a migration does.
     private bool _hasBufferedWrites;
@@ -41,7 +42,7 @@ internal sealed class ShellConnection : IAsyncDisposable
     }
 
     /// <summary>Whether a <c>BEGIN</c> has not yet been committed or rolled back.</summary>
-    internal bool IsInTransaction => _buffered.Count > 0 || _sql.IsInTransaction;
+    internal bool IsInTransaction => !_buffered.IsEmpty || _sql.IsInTransaction;
 
     /// <inheritdoc cref="SqlConnection.IsHeld"/>
     internal bool IsHeld => _sql.IsHeld;
@@ -60,17 +61,16 @@ internal sealed class ShellConnection : IAsyncDisposable
     internal bool TryBuffer(ConnectionStatement statement)
     {
         StatementInfo info = statement.Info;
-        bool canWait =
-            _buffered.Count == 0
-                ? info.Kind == StatementKind.Begin && !_sql.IsInTransaction && !IsHeld
-                : info.Writes
-                    || info.Kind == StatementKind.Commit
-                    || (ConnectionPragmas.IsSet(info) && !statement.RunsAlone);
+        bool canWait = _buffered.IsEmpty
+            ? info.Kind == StatementKind.Begin && !_sql.IsInTransaction && !IsHeld
+            : info.Writes
+                || info.Kind == StatementKind.Commit
+                || (ConnectionPragmas.IsSet(info) && !statement.RunsAlone);
 
         // SQLite ignores PRAGMA foreign_keys within a transaction.
         if (IsInScript && canWait && info.ForeignKeys is null)
         {
-            _hasBufferedWrites = info.Writes || (_hasBufferedWrites && _buffered.Count > 0);
+            _hasBufferedWrites = info.Writes || (_hasBufferedWrites && !_buffered.IsEmpty);
             _buffered.Add(statement);
         }
 
@@ -84,39 +84,31 @@ internal sealed class ShellConnection : IAsyncDisposable
     /// <param name="cancellation">Cancels the statements.</param>
     internal async Task FlushAsync(Func<SqlAnswer, string, Task> report, CancellationToken cancellation)
     {
-        ConnectionStatement[] all = [.. _buffered];
-        _buffered.Clear();
-        if (SqlConnection.IsWholeTransaction(all))
+        if (_buffered.IsEmpty)
         {
-            SqlResponse whole = await CallAsync(
-                CallKind.Write,
-                cancel => _sql.ExecuteWholeAsync(all, ExecutionOptions.None, cancel),
-                cancellation
-            );
-            if (!IsOrdinary(whole.Failure) || _settings.Bails)
-            {
-                await report(
-                    whole.First,
-                    whole.Failure is { Item: >= 0 } failure ? all[failure.Item + 1].Statement.Sql : ""
-                );
-                return;
-            }
+            return;
+        }
+
+        using StatementBuffer buffer = _buffered;
+        _buffered = new();
+        if (
+            await TryRunWholeAsync(buffer, cancellation) is var (whole, sql)
+            && (!IsOrdinary(whole.FirstFailure) || _settings.Bails)
+        )
+        {
+            await report(whole, sql);
+            return;
         }
 
         try
         {
-            for (int at = 0; at < all.Length; )
+            await foreach ((SqlResponse response, ConnectionStatement last) in RunInCallsAsync(buffer, cancellation))
             {
-                ConnectionStatement[] next = [.. all.Skip(at).Take(_sql.IsInTransaction ? CallStatementsMax : 1)];
-                next = next[..SqlConnection.CountJoined(next, 0)];
-                _isBeginning = at == 0;
-                SqlResponse response = await ExecuteAsync(next, ExecutionOptions.Atomic, cancellation);
                 if (response.Failure is not null && _isBeginning)
                 {
                     await AbortFailedBeginAsync();
                 }
 
-                at += response.Failure is { Item: >= 0 } failure ? failure.Item + 1 : next.Length;
                 if (response.Failure is { Item: > 0 } && IsOrdinary(response.Failure))
                 {
                     // The statements before the failed one remain in the transaction, and may have returned rows.
@@ -124,18 +116,16 @@ internal sealed class ShellConnection : IAsyncDisposable
                     await report(new SqlAnswer(earlier, 0, null), "");
                 }
 
-                if (response.Failure is not null || !next[0].Info.IsControl)
+                if (response.Failure is not null || !last.Info.IsControl)
                 {
-                    await report(response.First, all[at - 1].Statement.Sql);
+                    await report(response.First, last.Statement.Sql);
                 }
             }
         }
         catch
         {
             // The transaction must not be committed without the remaining statements.
-            await (
-                _isBeginning && all[^1].Info.Kind != StatementKind.Commit ? AbortFailedBeginAsync() : _sql.AbortAsync()
-            );
+            await (_isBeginning && !buffer.EndsWithCommit ? AbortFailedBeginAsync() : _sql.AbortAsync());
             throw;
         }
         finally
@@ -197,8 +187,105 @@ internal sealed class ShellConnection : IAsyncDisposable
     /// <summary>Discards the buffered statements, and rolls back any transaction.</summary>
     public ValueTask DisposeAsync()
     {
-        _buffered.Clear();
+        _buffered.Dispose();
+        _buffered = new();
         return _sql.DisposeAsync();
+    }
+
+    // Runs a complete transaction, which has no effect if it fails. Returns the response and the text of the failed
+    // statement, or null if the transaction is incomplete.
+    private async Task<(SqlAnswer Answer, string Sql)?> TryRunWholeAsync(
+        StatementBuffer buffer,
+        CancellationToken cancellation
+    )
+    {
+        if (!buffer.EndsWithCommit)
+        {
+            return null;
+        }
+
+        if (buffer.IsLarge)
+        {
+            // A single write needs much more memory, but can't conflict or lose its node.
+            (SqlAnswer answer, string sql) = await RunLargeAsync(buffer, cancellation);
+            if (
+                answer.FirstFailure is not { Code: TransactionConflictException.Code } conflict
+                || conflict == TimedOut
+                || buffer.Bytes > CommandParts.BytesMax
+            )
+            {
+                return (answer, sql);
+            }
+        }
+
+        ConnectionStatement[] all = [.. buffer.ReadSegments().SelectMany(static segment => segment)];
+        if (!SqlConnection.IsWholeTransaction(all))
+        {
+            return null;
+        }
+
+        SqlResponse whole = await CallAsync(
+            CallKind.Write,
+            cancel => _sql.ExecuteWholeAsync(all, ExecutionOptions.None, cancel),
+            cancellation
+        );
+        return (whole.First, whole.Failure is { Item: >= 0 } failure ? all[failure.Item + 1].Statement.Sql : "");
+    }
+
+    private async Task<(SqlAnswer Answer, string Sql)> RunLargeAsync(
+        StatementBuffer buffer,
+        CancellationToken cancellation
+    )
+    {
+        ConnectionState before = _sql.Memory.State;
+        List<SqlResult> rows = [];
+        long changed = 0;
+        try
+        {
+            await foreach ((SqlResponse response, ConnectionStatement last) in RunInCallsAsync(buffer, cancellation))
+            {
+                if (response.Failure is { } failure)
+                {
+                    await _sql.DisposeAsync();
+                    _sql.Memory.State = before;
+                    return (response.First, failure.Item >= 0 ? last.Statement.Sql : "");
+                }
+
+                rows.AddRange(response.First.Results.OfType<SqlRows>());
+                changed += response.First.Results.OfType<SqlChange>().Sum(static change => change.RowsAffected);
+            }
+        }
+        catch
+        {
+            await _sql.DisposeAsync();
+            throw;
+        }
+        finally
+        {
+            _isBeginning = false;
+        }
+
+        return (new SqlAnswer([.. rows, new SqlChange(0, changed, _sql.Memory.State.LastRowId)], 0, null), "");
+    }
+
+    // Returns each call's response with the last statement that the call ran, and continues after that statement.
+    private async IAsyncEnumerable<(SqlResponse Response, ConnectionStatement Last)> RunInCallsAsync(
+        StatementBuffer buffer,
+        [EnumeratorCancellation] CancellationToken cancellation
+    )
+    {
+        _isBeginning = true;
+        foreach (ConnectionStatement[] segment in buffer.ReadSegments())
+        {
+            for (int at = 0; at < segment.Length; _isBeginning = false)
+            {
+                ConnectionStatement[] next = [.. segment.Skip(at).Take(_sql.IsInTransaction ? CallStatementsMax : 1)];
+                next = next[..SqlConnection.CountJoined(next, 0)];
+                SqlResponse response = await ExecuteAsync(next, ExecutionOptions.Atomic, cancellation);
+                at += response.Failure is { Item: >= 0 } failure ? failure.Item + 1 : next.Length;
+                yield return (response, segment[at - 1]);
+            }
+        }
     }
 
     // Whether SQLite raises such an error too, unlike one from Graft's restrictions, limits and timeouts.

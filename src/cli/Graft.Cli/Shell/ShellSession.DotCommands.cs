@@ -162,10 +162,14 @@ internal sealed partial class ShellSession
         _scriptDepth++;
         try
         {
-            foreach (string line in (await SqlInput.ReadFileAsync(_run, path, cancellation)).Split('\n'))
+            using TextSource source = TextSource.Open(path, decrypt: BackupInput.ForText(_run, path, cancellation));
+            using StreamReader script = source.OpenSql();
+            await using IAsyncEnumerator<string> lines = ScriptLines
+                .ReadAsync(script, cancellation)
+                .GetAsyncEnumerator(cancellation);
+            while (await source.ReadAsync(lines.MoveNextAsync))
             {
-                // Keep carriage returns, which may be part of a value.
-                await ProcessLineAsync(line, null, cancellation);
+                await ProcessLineAsync(lines.Current, null, cancellation);
             }
 
             if (isTyped)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Graft.Network;
 using Graft.Sqlite;
 
@@ -18,7 +19,7 @@ internal sealed partial class ShellSession(
 
     private readonly List<Connection> _opened = [];
     private readonly DumpCounters _counters = new(needsHead: true);
-    private string _pending = "";
+    private readonly PendingSql _pending = new();
     private ShellConnection _sql = new(run, connection, settings);
     private int _scriptDepth;
 
@@ -28,7 +29,7 @@ internal sealed partial class ShellSession(
     internal bool IsOver { get; private set; }
 
     /// <summary>Whether a statement or comment is incomplete.</summary>
-    internal bool IsPending => !SqlScript.IsEmpty(_pending) || SqlScript.EndsInComment(_pending);
+    internal bool IsPending => !_pending.IsEmpty;
 
     /// <summary>Whether a <c>BEGIN</c> has not yet been committed or rolled back.</summary>
     internal bool IsInTransaction => _sql.IsInTransaction;
@@ -49,7 +50,7 @@ internal sealed partial class ShellSession(
     }
 
     /// <summary>Discards the incomplete statement.</summary>
-    internal void Abandon() => _pending = "";
+    internal void Abandon() => _pending.Clear();
 
     /// <summary>Adds a line of input and runs any statements that are now complete.</summary>
     /// <param name="line">The line, without its terminator.</param>
@@ -89,18 +90,13 @@ internal sealed partial class ShellSession(
             return;
         }
 
-        if (hasInnerReturn && ScriptCheck.FindProblem(_pending + line) is { } problem)
+        if (hasInnerReturn && ScriptCheck.FindProblem(Pending + line) is { } problem)
         {
             Abandon();
             throw Failure.Usage(problem);
         }
 
-        _pending += line + "\n";
-        foreach (
-            string statement in IsOver || !line.Contains(';', StringComparison.Ordinal)
-                ? []
-                : SqlScript.TakeComplete(_pending, out _pending)
-        )
+        foreach (string statement in IsOver ? [] : _pending.Add(line))
         {
             try
             {
@@ -113,11 +109,6 @@ internal sealed partial class ShellSession(
                 throw;
             }
         }
-
-        if (!IsPending)
-        {
-            Abandon();
-        }
     }
 
     /// <summary>
@@ -127,7 +118,7 @@ internal sealed partial class ShellSession(
     {
         if (IsPending)
         {
-            string last = _pending;
+            string last = Pending;
             Abandon();
             await RunAsync(last.Trim(), null, cancellation);
         }
@@ -166,7 +157,7 @@ internal sealed partial class ShellSession(
     internal Task ReportAsync(Failure failure) => _run.Terminal.ReportFailureAsync(_run.Selection.Apply(failure));
 
     /// <summary>The lines of the incomplete statement.</summary>
-    internal string Pending => _pending;
+    internal string Pending => _pending.ToString();
 
     /// <summary>
     /// Fetches table and column names from any member, for completion. Can run concurrently with other calls.
@@ -223,7 +214,11 @@ internal sealed partial class ShellSession(
         }
 
         // Statements that the user types run as written.
-        sql = confirm is null ? _counters.RewriteScript(sql) : sql;
+        if (confirm is null && _counters.Rewrite(Encoding.UTF8.GetBytes(sql)) is { } rewritten)
+        {
+            sql = Encoding.UTF8.GetString(rewritten);
+        }
+
         if (_counters.Damage is { } damage)
         {
             _counters.Damage = null;

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text;
 
 namespace Graft.Cli;
 
@@ -73,43 +72,16 @@ internal static class SqlVerb
 
     private static async Task<int> RunScriptAsync(Invocation run, ShellSession session, CancellationToken cancellation)
     {
-        // TextReader.ReadLine also ends a line at a carriage return, which may be part of a string.
-        char[] block = new char[4096];
-        var line = new StringBuilder();
-        while (!session.IsOver && await run.Terminal.In.ReadAsync(block, cancellation) is > 0 and var count)
+        await foreach (string line in ScriptLines.ReadAsync(run.Terminal.In, cancellation))
         {
-            for (int at = 0; at < count && !session.IsOver; at++)
+            await session.TryAsync(() => session.ProcessLineAsync(line, null, cancellation));
+            if (session.IsOver)
             {
-                if (block[at] == '\n')
-                {
-                    await ProcessLineAsync();
-                }
-                else
-                {
-                    line.Append(block[at]);
-                }
+                break;
             }
-        }
-
-        // A signal that also ends the writer of the pipe makes a truncated script look complete.
-        if (!session.IsOver)
-        {
-            cancellation.ThrowIfCancellationRequested();
-        }
-
-        if (line.Length > 0)
-        {
-            await ProcessLineAsync();
         }
 
         await session.TryAsync(() => session.EndAsync(cancellation));
         return session.ExitCode;
-
-        Task ProcessLineAsync()
-        {
-            string text = line.ToString();
-            line.Clear();
-            return session.TryAsync(() => session.ProcessLineAsync(text, null, cancellation));
-        }
     }
 }
