@@ -27,7 +27,7 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
     /// <summary>The number of steps imported so far, counted from the start of the file.</summary>
     internal long Done { get; private set; }
 
-    /// <summary>The source of the steps, if they are rows.</summary>
+    /// <summary>The source of the steps, if they are rows that may be joined into larger statements.</summary>
     internal RowInsert? Rows { get; init; }
 
     internal int Requests { get; private set; }
@@ -150,10 +150,10 @@ internal sealed class ImportRun(Invocation run, Connection connection, string no
             ? _memory.Pragmas | PragmaFlags.ForeignKeysOff
             : _memory.Pragmas & ~PragmaFlags.ForeignKeysOff;
 
-        // A statement with several rows is faster, but its error doesn't identify the row. The failed request has no
-        // effect, so it is repeated row by row. In the shell, the error might already have ended the transaction.
+        // A statement with several rows is faster, but its error doesn't identify the row. Such an error undoes
+        // the request, so it is repeated row by row. An error of the whole request may follow a successful write.
         SqlAnswer? answer = null;
-        if (run.Terminal.Transaction is null && Rows?.Join(batch) is { } joined && joined.Count < batch.Count)
+        if (Rows?.Join(batch) is { } joined && joined.Count < batch.Count)
         {
             answer = await CallAsync([.. before, .. joined], batch, cancellation);
         }

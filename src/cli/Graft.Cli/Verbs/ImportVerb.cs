@@ -444,7 +444,10 @@ internal static class ImportVerb
         run.Inform(plan.TrimEnd());
         var insert = new RowInsert(target);
         IEnumerable<ImportStep> steps = file.ReadRows().Select(insert.StepOf);
-        var import = new ImportRun(run, connection, "row", ResumeCommand(run, source.Path, table)) { Rows = insert };
+        var import = new ImportRun(run, connection, "row", ResumeCommand(run, source.Path, table))
+        {
+            Rows = await MayJoinRowsAsync(run, connection, target, cancellation) ? insert : null,
+        };
         await import.SendAsync(steps, skip, target.Make, file.Rows, cancellation);
         await ReportAsync(
             run,
@@ -577,7 +580,7 @@ internal static class ImportVerb
         CancellationToken cancellation
     )
     {
-        SqlAnswer response = await QueryAsync(TableColumn.Query(table));
+        SqlAnswer response = await QueryAsync(run, connection, TableColumn.Query(table), cancellation);
         TableColumn[] columns = response.FirstFailure is { } failure
             ? throw new FailureException(FailureMap.OfSql(failure, "", Outcome.NotApplied))
             : TableColumn.ReadAll(response);
@@ -585,24 +588,48 @@ internal static class ImportVerb
         // An account that may not read the definition can still use --type.
         return
             TableColumn.HasHidden(response)
-            && (await QueryAsync(VectorTable.Query(table))).Results is [SqlRows { Count: 1 } rows]
+            && (await QueryAsync(run, connection, VectorTable.Query(table), cancellation)).Results
+                is [SqlRows { Count: 1 } rows]
             ? VectorTable.WithTypes(columns, rows[0][0].Text)
             : columns;
+    }
 
-        async Task<SqlAnswer> QueryAsync(string sql)
-        {
-            var query = new SqlQuery([new SqlStatement(sql)]) { TimeMax = run.Timeout };
-            return run.Terminal.Transaction is { } transaction
-                ? await transaction(query.Statements, cancellation)
-                : await connection.CallAsync(
-                    CallKind.Read,
-                    async (client, cancel) =>
-                        SqlWire.DecodeAnswer(
-                            (await client.QueryAsync(SqlWire.Encode(query), default, default, cancel)).Answer
-                        ),
-                    cancellation
-                );
-        }
+    // For a statement with several rows, SQLite journals each page that it changes. With an index, that is a page for
+    // almost every row, which costs more than the statements that it saves. In the shell's transaction, a failed
+    // request can't be repeated row by row, because the error may have ended the transaction.
+    private static async Task<bool> MayJoinRowsAsync(
+        Invocation run,
+        Connection connection,
+        ImportTarget target,
+        CancellationToken cancellation
+    )
+    {
+        string indexes = $"SELECT 1 FROM temp.pragma_index_list({SqlValue.FromText(target.Table)})";
+        return run.Terminal.Transaction is null
+            && (
+                target.IsNew
+                || (await QueryAsync(run, connection, indexes, cancellation)).Results is [SqlRows { Count: 0 }]
+            );
+    }
+
+    private static async Task<SqlAnswer> QueryAsync(
+        Invocation run,
+        Connection connection,
+        string sql,
+        CancellationToken cancellation
+    )
+    {
+        var query = new SqlQuery([new SqlStatement(sql)]) { TimeMax = run.Timeout };
+        return run.Terminal.Transaction is { } transaction
+            ? await transaction(query.Statements, cancellation)
+            : await connection.CallAsync(
+                CallKind.Read,
+                async (client, cancel) =>
+                    SqlWire.DecodeAnswer(
+                        (await client.QueryAsync(SqlWire.Encode(query), default, default, cancel)).Answer
+                    ),
+                cancellation
+            );
     }
 
     private static string Describe(RowFile file, string path, ImportTarget target)
