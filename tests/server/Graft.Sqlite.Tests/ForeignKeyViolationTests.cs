@@ -109,6 +109,19 @@ public sealed class ForeignKeyViolationTests
             CREATE VIRTUAL TABLE page USING fts5(body);
             CREATE TABLE link(page REFERENCES page_content);
             INSERT INTO page VALUES ('a'); INSERT INTO link VALUES (1);
+            CREATE TABLE "it's"(id); CREATE UNIQUE INDEX quoted ON "it's"(id); INSERT INTO "it's" VALUES (1);
+            CREATE TABLE owner(id INTEGER PRIMARY KEY, code INT UNIQUE);
+            INSERT INTO owner VALUES (1, 10), (2, 20), (3, 30), (4, 40), (5, 50), (6, 60);
+            CREATE TABLE pet(owner INT REFERENCES OWNER); INSERT INTO pet VALUES (1);
+            CREATE TABLE car(owner INT REFERENCES owner(code)); INSERT INTO car VALUES (20);
+            CREATE TABLE hat(owner REFERENCES owner(id)); INSERT INTO hat VALUES ('3');
+            CREATE TABLE cup(owner INT PRIMARY KEY REFERENCES owner) WITHOUT ROWID; INSERT INTO cup VALUES (4);
+            CREATE TABLE team(id INTEGER PRIMARY KEY); INSERT INTO team VALUES (1), (2);
+            CREATE TABLE player(team INT REFERENCES team); INSERT INTO player VALUES (1);
+            CREATE TRIGGER c AFTER UPDATE ON owner BEGIN DELETE FROM team WHERE id=new.id; END;
+            CREATE TABLE club(id INT PRIMARY KEY); INSERT INTO club VALUES (7), (8);
+            CREATE TABLE fan(club INT REFERENCES club); INSERT INTO fan VALUES (7);
+            CREATE TABLE quoting(id REFERENCES 'it''s'(id)); INSERT INTO quoting VALUES (1);
             """;
         string[] violating =
         [
@@ -136,6 +149,25 @@ public sealed class ForeignKeyViolationTests
             "DELETE FROM page",
             "CREATE TABLE IF NOT EXISTS other(a); INSERT INTO other VALUES (9, 55)",
             "DELETE FROM tree WHERE id=1; BEGIN; DROP TABLE tree; SELECT 1; ROLLBACK",
+            "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1100) "
+                + "INSERT INTO other SELECT 9000 - 2 * i + i / 1050 * 5000, iif(i = 1070, 55, 1) FROM n",
+            .. Enumerable.Range(1, 4).Select(static id => $"DELETE FROM owner WHERE id={id}"),
+            "DELETE FROM team",
+            "DELETE FROM team; INSERT INTO team VALUES (2)",
+            "UPDATE owner SET code=code WHERE id=1",
+            "DELETE FROM club WHERE id=7",
+            "CREATE TABLE fresh(a); INSERT INTO other VALUES (9, 55)",
+            "CREATE TABLE fresh(a REFERENCES parent); INSERT INTO fresh VALUES (55)",
+            "ALTER TABLE tree ADD COLUMN extra REFERENCES PARENT DEFAULT 55",
+            "ALTER TABLE tree RENAME TO a; INSERT INTO a VALUES (9, 55); ALTER TABLE a RENAME TO tree",
+            "DROP TABLE slot; CREATE TABLE slot(id INTEGER PRIMARY KEY, name UNIQUE ON CONFLICT REPLACE)",
+            "DROP TABLE \"it's\"; CREATE TABLE \"it's\"(id UNIQUE)",
+        ];
+        string[] mismatching =
+        [
+            "DROP INDEX quoted",
+            "CREATE TABLE fresh(a REFERENCES code(note))",
+            "DROP TABLE slot; CREATE VIEW slot AS SELECT 1 AS id",
         ];
         string[] harmless =
         [
@@ -144,11 +176,15 @@ public sealed class ForeignKeyViolationTests
             "INSERT INTO other VALUES (21, 55); DELETE FROM other WHERE id=21",
             "UPDATE code SET note='n'",
             "DELETE FROM child WHERE id=3; INSERT INTO other VALUES (22, 99)",
+            "CREATE TABLE fresh(a REFERENCES parent); CREATE UNIQUE INDEX again ON parent(id)",
+            "DELETE FROM owner WHERE id=5",
+            "DROP TABLE team",
+            "ALTER TABLE child RENAME TO kid",
         ];
         await using TestDatabase all = await OpenAsync(More, RuleSets.Sixth);
         await using TestDatabase affected = await OpenAsync(More);
 
-        foreach (string sql in violating.Concat(harmless))
+        foreach (string sql in violating.Concat(mismatching).Concat(harmless))
         {
             // The second round could find the statement in the cache.
             for (int round = 0; round < (violating.Contains(sql) ? 2 : 1); round++)
@@ -217,6 +253,49 @@ public sealed class ForeignKeyViolationTests
         );
 
         SqlAnswer answer = await database.ExecuteAsync(write);
+
+        Assert.Null(answer.Refusal ?? answer.FirstFailure);
+        Assert.Equal(before, answer.Steps);
+    }
+
+    [Theory]
+    [InlineData("CREATE TABLE fresh(a REFERENCES parent); CREATE INDEX by_a ON fresh(a)")]
+    [InlineData("ALTER TABLE child ADD COLUMN extra")]
+    [InlineData("DROP TABLE plain")]
+    [InlineData(
+        "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1100) INSERT INTO other SELECT NULL, 1 FROM n"
+    )]
+    public async Task A_schema_change_or_bulk_write_causes_no_check_of_unaffected_rows(string sql)
+    {
+        // Old violations in an affected table would lead to a comparison of all tables.
+        const string Repair = "DELETE FROM child; DELETE FROM plain;";
+        await using TestDatabase small = await OpenAsync(Repair);
+        await using TestDatabase large = await OpenAsync(
+            Repair
+                + "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 500) "
+                + "INSERT INTO other SELECT NULL, 1 FROM n"
+        );
+
+        SqlAnswer answer = await large.ExecuteAsync($"PRAGMA foreign_keys=OFF; {sql}");
+
+        Assert.Null(answer.Refusal ?? answer.FirstFailure);
+        Assert.Equal((await small.ExecuteAsync($"PRAGMA foreign_keys=OFF; {sql}")).Steps, answer.Steps);
+    }
+
+    [Fact]
+    public async Task Deleting_a_parent_row_causes_no_check_of_the_children_of_other_rows()
+    {
+        await using TestDatabase database = await OpenAsync(
+            "CREATE TABLE team(id INTEGER PRIMARY KEY); INSERT INTO team VALUES (1), (2), (3), (4);"
+                + "CREATE TABLE player(team INT REFERENCES team); CREATE INDEX by_team ON player(team);"
+                + "INSERT INTO player VALUES (1), (4)"
+        );
+        long before = (await database.ExecuteAsync("PRAGMA foreign_keys=OFF; DELETE FROM team WHERE id=2")).Steps;
+        await database.ExecuteAsync(
+            "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 500) INSERT INTO player SELECT 1 FROM n"
+        );
+
+        SqlAnswer answer = await database.ExecuteAsync("PRAGMA foreign_keys=OFF; DELETE FROM team WHERE id=3");
 
         Assert.Null(answer.Refusal ?? answer.FirstFailure);
         Assert.Equal(before, answer.Steps);

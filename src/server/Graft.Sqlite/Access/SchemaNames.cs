@@ -10,23 +10,32 @@ internal sealed class SchemaNames
     // Corresponds to a few milliseconds.
     private const long ViewWorkMax = 100_000;
 
-    private readonly HashSet<string> _tables = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _views = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _virtualTables = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _triggers = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _tables;
+    private readonly HashSet<string> _views;
+    private readonly HashSet<string> _virtualTables;
+    private readonly HashSet<string> _triggers;
     private Dictionary<long, string>? _roots;
 
     /// <summary>Captures the current schema.</summary>
     /// <param name="connection">A connection on which no client statement is being prepared.</param>
     /// <param name="objects">The objects of the main schema, followed by any temporary ones.</param>
     /// <param name="costs">The cost of compiling them.</param>
-    internal SchemaNames(SqliteConnection? connection, IReadOnlyList<SchemaObject> objects, SchemaCosts costs)
+    /// <param name="change">The names of some of the objects, and the other objects. Saves work if given.</param>
+    internal SchemaNames(
+        SqliteConnection? connection,
+        IReadOnlyList<SchemaObject> objects,
+        SchemaCosts costs,
+        (SchemaNames Earlier, IReadOnlyList<SchemaObject> Created)? change = null
+    )
     {
+        (SchemaNames? earlier, IReadOnlyList<SchemaObject> added) = (change?.Earlier, change?.Created ?? objects);
+        (_tables, _views) = (Copy(earlier?._tables), Copy(earlier?._views));
+        (_virtualTables, _triggers) = (Copy(earlier?._virtualTables), Copy(earlier?._triggers));
         ObjectsWithTemporary = objects;
         Objects = objects is [.., { IsTemporary: true }]
             ? [.. objects.Where(static each => !each.IsTemporary)]
             : objects;
-        foreach (SchemaObject schemaObject in objects)
+        foreach (SchemaObject schemaObject in added)
         {
             string name = NameOf(schemaObject);
             switch (schemaObject.Type[0], schemaObject.Type[1])
@@ -43,15 +52,19 @@ internal sealed class SchemaNames
             }
         }
 
-        MentionsInternalTables = objects.Any(static schemaObject =>
-            !OwnNames.IsOurs(schemaObject.Name) && OwnNames.AreIn(schemaObject.Sql)
-        );
-        MentionsSchema = objects.Any(static schemaObject =>
-            (schemaObject.Type[0] == (byte)'v' || schemaObject.Type[1] == (byte)'r')
-            && OwnNames.IsSchemaIn(schemaObject.Sql)
-        );
-        Discarded = DiscardedTables.In(objects);
-        ViewsOfSchema = VisibleView.FindAll(objects);
+        MentionsInternalTables =
+            earlier is { MentionsInternalTables: true }
+            || added.Any(static schemaObject =>
+                !OwnNames.IsOurs(schemaObject.Name) && OwnNames.AreIn(schemaObject.Sql)
+            );
+        MentionsSchema =
+            earlier is { MentionsSchema: true }
+            || added.Any(static schemaObject =>
+                (schemaObject.Type[0] == (byte)'v' || schemaObject.Type[1] == (byte)'r')
+                && OwnNames.IsSchemaIn(schemaObject.Sql)
+            );
+        Discarded = [.. earlier?.Discarded ?? [], .. DiscardedTables.In(added)];
+        ViewsOfSchema = _views.Count == 0 ? [] : VisibleView.FindAll(objects);
         ViewsOfOwn =
             MentionsInternalTables && connection is not null
                 ? FindViewsOfOwn(connection, Objects, costs)
@@ -75,6 +88,13 @@ internal sealed class SchemaNames
 
     /// <summary>Whether the SQL of a view or trigger contains the name of the schema table.</summary>
     internal bool MentionsSchema { get; }
+
+    internal IReadOnlyCollection<string> VirtualTables => _virtualTables;
+
+    /// <summary>Whether the schema has enough objects to risk a stack overflow in SQLite's compiler.</summary>
+    internal bool HasTooManyObjects =>
+        ObjectsWithTemporary.Count(static each => each.Type[0] == (byte)'v') > FixedSettings.ViewsMax
+        || ObjectsWithTemporary.Count(static each => each.Type[0] == (byte)'t') > FixedSettings.TablesAndTriggersMax;
 
     /// <summary>The views that read an internal table.</summary>
     internal IReadOnlySet<string> ViewsOfOwn { get; }
@@ -172,6 +192,8 @@ internal sealed class SchemaNames
         // rely on this result.
         return ErrorClass.IsNodeLocal(code) ? throw connection.Failed(code) : code == ResultCode.Ok && opened!.HasOwn;
     }
+
+    private static HashSet<string> Copy(HashSet<string>? names) => new(names ?? [], StringComparer.Ordinal);
 
     private static string NameOf(SchemaObject schemaObject) =>
         NameText.Fold(Encoding.UTF8.GetString(schemaObject.Name));

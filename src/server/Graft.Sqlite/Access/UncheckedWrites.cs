@@ -9,6 +9,7 @@ namespace Graft.Sqlite;
 internal sealed class UncheckedWrites
 {
     private const int RowIdsMax = 1_000;
+    private const int RangesMax = 100_000;
 
     private readonly Dictionary<string, Table> _tables = new(StringComparer.Ordinal);
 
@@ -21,6 +22,10 @@ internal sealed class UncheckedWrites
     /// <summary>Whether a statement uses <c>REPLACE</c>, whose deletions SQLite doesn't report.</summary>
     internal bool MayReplace { get; set; }
 
+    /// <summary>Whether a statement writes to a table other than SQLite's own, such as the schema table.</summary>
+    internal bool HasUserTables =>
+        _tables.Keys.Any(static name => !name.StartsWith("sqlite_", StringComparison.Ordinal));
+
     /// <summary>Records a write of a client's statement or of its triggers, given the authorizer's arguments.</summary>
     internal void RecordCompiled(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> column)
     {
@@ -32,6 +37,7 @@ internal sealed class UncheckedWrites
         }
 
         written.HasDeletes |= action == AuthorizerAction.Delete;
+        written.HasInserts |= action == AuthorizerAction.Insert;
         written.HasNewValues |= action != AuthorizerAction.Delete;
         if (action == AuthorizerAction.Update)
         {
@@ -40,24 +46,29 @@ internal sealed class UncheckedWrites
     }
 
     /// <summary>Records a row that was inserted or updated, given its new rowid.</summary>
-    internal void RecordRow(ReadOnlySpan<byte> table, long rowId)
+    internal void RecordRow(ReadOnlySpan<byte> table, long rowId) => Find(table)?.Add(rowId);
+
+    internal void RecordDeletedRow(ReadOnlySpan<byte> table, long rowId) => Find(table)?.AddDeleted(rowId);
+
+    private Table? Find(ReadOnlySpan<byte> table)
     {
         if (_last is not { } last || !table.SequenceEqual(last.Name))
         {
             _last = last = (table.ToArray(), _tables.GetValueOrDefault(NameText.Fold(NameText.Of(table))));
         }
 
-        if (last.Table is { RowIds: { } rowIds } written)
-        {
-            rowIds.Add(rowId);
-            written.RowIds = rowIds.Count > RowIdsMax ? null : rowIds;
-        }
+        return last.Table;
     }
 
     /// <summary>The writes to one table.</summary>
     internal sealed class Table
     {
         internal bool HasDeletes { get; set; }
+
+        internal bool HasInserts { get; set; }
+
+        /// <summary>The deleted rows that SQLite has reported; null if there are too many to track.</summary>
+        internal SortedSet<long>? DeletedRowIds { get; private set; } = [];
 
         /// <summary>Whether a statement inserts or updates rows.</summary>
         internal bool HasNewValues { get; set; }
@@ -66,6 +77,31 @@ internal sealed class UncheckedWrites
         internal HashSet<string> UpdatedColumns { get; } = new(StringComparer.Ordinal);
 
         /// <summary>The inserted and updated rows; null if there are too many to track.</summary>
-        internal SortedSet<long>? RowIds { get; set; } = [];
+        internal SortedSet<long>? RowIds { get; private set; } = [];
+
+        /// <summary>The same rows as ranges of rowids, which may overlap; null if there are too many ranges.</summary>
+        internal List<(long First, long Last)>? Ranges { get; private set; } = [];
+
+        internal void AddDeleted(long rowId) => DeletedRowIds = With(DeletedRowIds, rowId);
+
+        internal void Add(long rowId)
+        {
+            RowIds = With(RowIds, rowId);
+            if (Ranges is [.., var (first, last)] && rowId >= first && (rowId <= last || rowId - 1 == last))
+            {
+                Ranges[^1] = (first, Math.Max(last, rowId));
+            }
+            else if (Ranges is { Count: < RangesMax })
+            {
+                Ranges.Add((rowId, rowId));
+            }
+            else
+            {
+                Ranges = null;
+            }
+        }
+
+        private static SortedSet<long>? With(SortedSet<long>? rowIds, long rowId) =>
+            rowIds is not null && rowIds.Add(rowId) && rowIds.Count > RowIdsMax ? null : rowIds;
     }
 }

@@ -30,6 +30,7 @@ internal sealed class ForeignKeyCheck(
     // The version of the main schema when foreign keys were turned off. Null if the entry had already changed a schema,
     // because a rollback and another change could then lead to the same version.
     private string? _versionBefore;
+    private IReadOnlyList<SchemaObject> _objectsBefore = [];
 
     /// <summary>
     /// Whether a first run of the entry left violations. The entry is then retried, and pre-existing violations are
@@ -42,6 +43,7 @@ internal sealed class ForeignKeyCheck(
     internal void RecordBrokenBefore()
     {
         _versionBefore = session.Rules.ChecksAffectedKeys && !HasRunDefinition ? ReadSchemaVersion() : null;
+        _objectsBefore = session.Names.Objects;
         (_countsBefore, _rowsBefore) = ([with(StringComparer.Ordinal)], null);
         if (!MayBeBroken)
         {
@@ -124,8 +126,8 @@ internal sealed class ForeignKeyCheck(
     private bool AreCompared(List<string>? tables) =>
         _compared is null || (tables is not null && !tables.Except(_compared, StringComparer.Ordinal).Any());
 
-    // Returns the tables whose violations may have changed, and those of them that may have new ones. Both are null if
-    // all tables must be checked.
+    // Returns the tables whose violations may have changed, and those of them that may have new ones. Null stands
+    // for all tables.
     private (List<string>? Affected, List<string>? Suspects) FindAffected()
     {
         if (session.Hooks.Authorizer.Unchecked is not { } writes)
@@ -138,19 +140,46 @@ internal sealed class ForeignKeyCheck(
             // Temporary objects, and statements that did nothing or were rolled back, don't change the version.
             if (_versionBefore != ReadSchemaVersion())
             {
-                return default;
+                return (null, FindSuspectsOfSchemaChange(writes));
             }
 
             schema.Refresh();
         }
 
+        return FindWritten(writes);
+    }
+
+    private List<string>? FindSuspectsOfSchemaChange(UncheckedWrites writes)
+    {
+        // Writes are recorded by name, so a rename can hide them.
+        bool hasWrites = writes.HasUserTables;
+        StatementTraits untracked = StatementTraits.TouchesVirtual | (hasWrites ? StatementTraits.Alters : 0);
+        if (!session.Rules.NarrowsKeyChecks || _versionBefore is null || (progress.AllTraits & untracked) != 0)
+        {
+            return null;
+        }
+
+        schema.Refresh();
+        List<string>? redefined = RedefinedKeys.FindTables(session.Connection, _objectsBefore, session.Names.Objects);
+        return redefined is null || !hasWrites
+            ? redefined
+            : [.. redefined.Union(FindWritten(writes).Suspects, StringComparer.Ordinal)];
+    }
+
+    private (List<string> Affected, List<string> Suspects) FindWritten(UncheckedWrites writes)
+    {
         ForeignKeyGraph graph = _graph = _graph?.Names == session.Names ? _graph : new ForeignKeyGraph(session);
         (List<string> affected, List<string> suspects) = ([], []);
         bool touchesVirtual = progress.AllTraits.HasFlag(StatementTraits.TouchesVirtual);
-        foreach ((string table, SortedSet<long>? rowIds) in graph.FindAffected(writes, touchesVirtual))
+        SortedDictionary<string, UncheckedWrites.Table?> tables = graph.FindAffected(
+            writes,
+            touchesVirtual,
+            out ILookup<string, string> orphans
+        );
+        foreach ((string table, UncheckedWrites.Table? written) in tables)
         {
             affected.Add(table);
-            if (rowIds is null || (rowIds.Count > 0 && graph.QueriesFor(table, rowIds).Any(scanner.FindsRow)))
+            if (MayHaveViolations(graph, table, written) || orphans[table].Any(scanner.FindsRow))
             {
                 suspects.Add(table);
             }
@@ -158,4 +187,14 @@ internal sealed class ForeignKeyCheck(
 
         return (affected, suspects);
     }
+
+    private bool MayHaveViolations(ForeignKeyGraph graph, string table, UncheckedWrites.Table? written) =>
+        written switch
+        {
+            { RowIds: { } rowIds } => rowIds.Count > 0 && graph.QueriesFor(table, rowIds).Any(scanner.FindsRow),
+            { Ranges: { } ranges } when session.Rules.NarrowsKeyChecks => graph
+                .QueriesForRange(table)
+                .Any(query => scanner.FindsRow(query, ranges)),
+            _ => true,
+        };
 }

@@ -31,6 +31,27 @@ internal sealed class ForeignKeyScanner(
         return outcome.Refusal is null && (ReadRows(query, _ => hasRow = true) is not null || hasRow);
     }
 
+    // Runs a query for violations once for each range of rowids.
+    internal bool FindsRow(string query, IEnumerable<(long First, long Last)> ranges)
+    {
+        bool hasRow = false;
+        using SqliteStatement check = session.Connection.Prepare(query);
+        foreach ((long first, long last) in ranges.TakeWhile(_ => !hasRow && outcome.Refusal is null))
+        {
+            check.BindInteger(1, first);
+            check.BindInteger(2, last);
+            if (ReadRows(check, _ => hasRow = true) is not null)
+            {
+                return true;
+            }
+
+            check.Reset();
+            check.ResetSteps();
+        }
+
+        return hasRow;
+    }
+
     internal BrokenRows ReadBrokenRows(IReadOnlyList<string>? tables)
     {
         var before = new BrokenRows();

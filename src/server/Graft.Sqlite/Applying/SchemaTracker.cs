@@ -11,18 +11,55 @@ internal sealed class SchemaTracker(
     EntryBudget budget
 )
 {
+    private const StatementTraits ChangesExisting =
+        StatementTraits.Alters
+        | StatementTraits.DropsTree
+        | StatementTraits.WritesStatistics
+        | StatementTraits.TouchesVirtual
+        | StatementTraits.RollsBack
+        | StatementTraits.RollsBackTo;
+
+    // Whether the schema information is stale only because it lacks new objects.
+    private bool _hasOnlyNewObjects;
+
     /// <summary>Whether the session's schema information must be reloaded before the next statement.</summary>
-    internal bool IsStale { get; set; }
+    internal bool IsStale
+    {
+        get;
+        set => (field, _hasOnlyNewObjects) = (value, false);
+    }
 
     private bool HasNewIndexOptions => session.Rules.ResetsIndexOptions && session.Hooks.Settings.MayHaveChanged;
+
+    // SQLite parses the stored definition of a new object, as it does when it loads the schema (OP_ParseSchema in
+    // vdbe.c). Parsing all other definitions again would make the time for a series of them quadratic.
+    private bool HasOnlyCreated =>
+        session.ReplicatesEffects && !session.Temporary.IsUsed && (progress.AllTraits & ChangesExisting) == 0;
+
+    /// <summary>Called after a statement that may have changed the schema.</summary>
+    internal void RecordChange(bool isCreation)
+    {
+        bool hasOnlyNewObjects = isCreation && !IsStale && session.ReplicatesEffects;
+        IsStale = true;
+        _hasOnlyNewObjects = hasOnlyNewObjects;
+    }
 
     // A cached statement that detects a schema change takes two more steps than a freshly prepared one.
     internal void Refresh()
     {
         if (IsStale)
         {
+            bool hasOnlyNewObjects = _hasOnlyNewObjects;
             IsStale = false;
-            session.ReloadSchema();
+            if (hasOnlyNewObjects)
+            {
+                session.LoadCreated();
+            }
+            else
+            {
+                session.ReloadSchema();
+            }
+
             if (session.Costs.Worst > SqlRequest.StepBudgetMax)
             {
                 outcome.Refuse(ResultCode.Error, session.Errors.ViewTooExpensive);
@@ -38,7 +75,8 @@ internal sealed class SchemaTracker(
     internal void FollowChanges()
     {
         const StatementTraits Relevant = StatementTraits.ChangesSchema | StatementTraits.WritesStatistics;
-        if (!Planted.StatisticsOutliveRollback && (IsStale || HasNewIndexOptions || (progress.Traits & Relevant) != 0))
+        bool hasChanges = (progress.Traits & Relevant) != 0 && !HasOnlyCreated;
+        if (!Planted.StatisticsOutliveRollback && (IsStale || HasNewIndexOptions || hasChanges))
         {
             session.ReloadStatistics();
         }
@@ -86,7 +124,7 @@ internal sealed class SchemaTracker(
         {
             outcome.Refuse(ResultCode.Error, session.Errors.Automerge);
         }
-        else if (progress.Traits.HasFlag(StatementTraits.ChangesSchema) && session.HasTooManyObjects())
+        else if (progress.Traits.HasFlag(StatementTraits.ChangesSchema) && HasTooManyObjects())
         {
             outcome.Refuse(ResultCode.Error, session.Errors.TooManyObjects);
         }
@@ -102,6 +140,17 @@ internal sealed class SchemaTracker(
         {
             outcome.Refuse(ResultCode.Authorization, session.Errors.NotApplied(reason));
         }
+    }
+
+    // The schema information can be counted without a scan of the schema table, once it is current.
+    private bool HasTooManyObjects()
+    {
+        if (_hasOnlyNewObjects)
+        {
+            Refresh();
+        }
+
+        return IsStale ? session.HasTooManyObjects() : session.Names.HasTooManyObjects;
     }
 
     private bool HasCostlyView()

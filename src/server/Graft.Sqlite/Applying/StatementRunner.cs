@@ -165,12 +165,12 @@ internal sealed class StatementRunner(
         }
 
         // An FTS3 index creates a table on its first merge command. Nodes that start afterwards see that table.
-        schema.IsStale |=
-            traits.HasFlag(StatementTraits.ChangesSchema)
-            || (
-                session.Rules.JudgesOpenedTables
-                && session.Hooks.Authorizer.Traits.HasFlag(StatementTraits.ChangesSchema)
-            );
+        StatementTraits inner = session.Rules.JudgesOpenedTables ? session.Hooks.Authorizer.Traits : 0;
+        if ((traits | inner).HasFlag(StatementTraits.ChangesSchema))
+        {
+            schema.RecordChange(isCreation: code == ResultCode.Done && RebuildStatements.IsCreate(statement.Sql));
+        }
+
         session.SchemaChanged |= schema.IsStale;
         session.Hooks.Pieces.HasNewIndex |= (traits & NewIndex) == NewIndex;
         if (session.Hooks.SawLastRowId)

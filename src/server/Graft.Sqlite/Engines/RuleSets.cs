@@ -250,6 +250,7 @@ internal static class RuleSets
         HasClientFunctions = true,
         ExplainsUnsafePragmas = true,
         HasDjangoFunctions = true,
+        NarrowsKeyChecks = true,
     };
 
     /// <summary>

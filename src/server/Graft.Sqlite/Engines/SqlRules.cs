@@ -498,6 +498,12 @@ internal sealed record SqlRules
     /// <summary>Statements and schemas can call the <see cref="DjangoFunctions"/>. Earlier sets lack them.</summary>
     public bool HasDjangoFunctions { get; init; }
 
+    /// <summary>
+    /// <see cref="ChecksAffectedKeys"/> also applies to schema changes, bulk writes and deleted parent rows. Earlier
+    /// sets charge for a check of all tables, or of whole child tables.
+    /// </summary>
+    public bool NarrowsKeyChecks { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

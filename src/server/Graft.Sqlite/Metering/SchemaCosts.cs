@@ -25,12 +25,36 @@ internal sealed class SchemaCosts
     /// Whether to tokenize and resolve names exactly as SQLite does (<see cref="SqlMeasure"/>).
     /// </param>
     /// <param name="isBounded">See <see cref="IsBounded"/>.</param>
-    internal SchemaCosts(IReadOnlyList<SchemaObject> objects, bool isExact = false, bool isBounded = false)
+    /// <param name="earlier">The costs of a schema without temporary objects, to which the objects were added.</param>
+    internal SchemaCosts(
+        IReadOnlyList<SchemaObject> objects,
+        bool isExact = false,
+        bool isBounded = false,
+        SchemaCosts? earlier = null
+    )
     {
         IsBounded = isBounded;
-        (_names, _triggers) = (new(Comparer), new(Comparer));
+        _names = earlier is null ? new(Comparer) : new(earlier._names, Comparer);
+        _triggers = new(Comparer);
         (_isExact, _measure) = (isExact, new SqlMeasure(isExact));
-        Count = objects.Count;
+        if (earlier is not null)
+        {
+            (Count, TextBytes, LongestText) = (earlier.Count, earlier.TextBytes, earlier.LongestText);
+            (LongestLiteral, LongestToken) = (earlier.LongestLiteral, earlier.LongestToken);
+            _triggerNames.UnionWith(earlier._triggerNames);
+            foreach ((byte[] table, List<byte[]> triggers) in earlier._triggers)
+            {
+                _triggers.Add(table, [.. triggers]);
+            }
+
+            // A view's cost depends on the objects that it reads, which may be new.
+            foreach ((byte[] name, Named view) in earlier._names.Where(static each => each.Value.IsView))
+            {
+                _names[name] = view.WithoutCost(addedColumns: 0);
+            }
+        }
+
+        Count += objects.Count;
         foreach (SchemaObject schemaObject in objects)
         {
             TextBytes += schemaObject.Sql.Length;
@@ -65,7 +89,7 @@ internal sealed class SchemaCosts
         {
             if (index.Type[0] == (byte)'i' && _names.TryGetValue(index.Table, out Named? table))
             {
-                table.Columns += Columns(index.Sql);
+                _names[index.Table] = table.WithoutCost(addedColumns: Columns(index.Sql));
             }
         }
 
@@ -222,10 +246,14 @@ internal sealed class SchemaCosts
         /// <summary>The object of the main schema that this temporary one hides.</summary>
         internal Named? Hidden { get; init; }
 
-        internal int Columns { get; set; }
+        internal int Columns { get; private init; }
 
         internal Relation? Cost { get; set; }
 
         internal bool IsOpen { get; set; }
+
+        /// <summary>Returns a copy, because the costs of an earlier schema may share this object.</summary>
+        internal Named WithoutCost(int addedColumns) =>
+            new(Sql, IsView) { Hidden = Hidden, Columns = Columns + addedColumns };
     }
 }

@@ -35,7 +35,7 @@ internal static unsafe class ReaderConnection
         }
 
         // A reader can't be reused once it has a client's pragmas, so apply them only if the query can observe them.
-        if (state.Pragmas != PragmaFlags.None && (SqlText.Contains(query, "pragma"u8) || AffectQueries(state.Pragmas)))
+        if (state.Pragmas != PragmaFlags.None && MayObserve(query, state.Pragmas))
         {
             ShowPragmas(reader, state.Pragmas);
         }
@@ -139,8 +139,23 @@ internal static unsafe class ReaderConnection
         return null;
     }
 
-    private static bool AffectQueries(PragmaFlags pragmas) =>
-        Array.Exists(PragmaDefinition.All, each => each.AffectsQueries && pragmas.HasFlag(each.Flag));
+    /// <summary>Whether a query's result can depend on pragmas that differ from their defaults.</summary>
+    internal static bool MayObserve(ReadOnlySpan<byte> query, PragmaFlags pragmas)
+    {
+        bool hasPragma = SqlText.Contains(query, "pragma"u8);
+        foreach (PragmaDefinition pragma in PragmaDefinition.All)
+        {
+            if (
+                pragmas.HasFlag(pragma.Flag)
+                && (pragma.AffectsQueries || (hasPragma && SqlText.Contains(query, NameText.Bytes(pragma.Name))))
+            )
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     private static void ShowPragmas(Reader reader, PragmaFlags pragmas)
     {

@@ -7,6 +7,9 @@ internal static class RebuildStatements
     internal static bool IsDropTable(ReadOnlySpan<byte> sql) =>
         OwnNames.Is(TakeFirst(ref sql), "DROP"u8) && OwnNames.Is(Take(ref sql), "TABLE"u8);
 
+    /// <summary>Whether the first statement of a text is any <c>CREATE</c> statement.</summary>
+    internal static bool IsCreate(ReadOnlySpan<byte> sql) => OwnNames.Is(TakeFirst(ref sql), "CREATE"u8);
+
     /// <summary>Whether the first statement of a text is <c>CREATE TABLE</c>.</summary>
     internal static bool IsCreateTable(ReadOnlySpan<byte> sql) =>
         OwnNames.Is(TakeFirst(ref sql), "CREATE"u8) && OwnNames.Is(Take(ref sql), "TABLE"u8);

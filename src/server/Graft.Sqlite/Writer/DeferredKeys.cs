@@ -15,8 +15,15 @@ internal sealed class DeferredKeys(WriterSession session)
     internal bool AreEnforced { get; } = session.Connection.Scalar("PRAGMA foreign_keys") == "1";
 
     /// <summary>Checks whether the schema may have deferred foreign keys.</summary>
-    internal void ScanSchema(IEnumerable<SchemaObject> objects) =>
-        _hasDeferredKeys = AreEnforced && objects.Any(static one => SqlText.Contains(one.Sql, "deferr"u8));
+    internal void ScanSchema(IEnumerable<SchemaObject> objects)
+    {
+        _hasDeferredKeys = false;
+        ScanCreated(objects);
+    }
+
+    /// <summary>Checks whether new objects may have deferred foreign keys.</summary>
+    internal void ScanCreated(IEnumerable<SchemaObject> objects) =>
+        _hasDeferredKeys |= AreEnforced && objects.Any(static one => SqlText.Contains(one.Sql, "deferr"u8));
 
     /// <summary>Called after a statement has changed rows.</summary>
     internal void RecordChange() => _mayCount |= _hasDeferredKeys;

@@ -398,6 +398,10 @@ internal sealed unsafe partial class WriterHooks : IDisposable
             {
                 hooks.Authorizer.Unchecked?.RecordRow(SqliteLibrary.Span(table), rowId);
             }
+            else
+            {
+                hooks.Authorizer.Unchecked?.RecordDeletedRow(SqliteLibrary.Span(table), rowId);
+            }
 
             const long AutomergeRow = 2;
             if (

@@ -436,13 +436,8 @@ internal sealed class WriterSession : IDisposable
     /// </summary>
     internal void ReloadSchema()
     {
-        SchemaNumber++;
-        _triggers = default;
-        Cache.Clear();
-        Hooks.Ids?.Forget();
         SchemaObject[] objects = SchemaObject.ReadAll(Connection);
-        Hooks.Observer?.SchemaChanged(objects);
-        Capture?.FollowSchema(objects);
+        BeginSchema(objects);
         Temporary.Reload(Connection);
         objects = [.. objects, .. Temporary.Objects];
         DeferredKeys.ScanSchema(objects);
@@ -461,12 +456,43 @@ internal sealed class WriterSession : IDisposable
                 ),
         ];
         Hooks.Authorizer.SetVirtualTables(tables);
-        ShadowTableReferences shadows = Rules.GuardsShadowTables
-            ? ShadowTableReferences.Find(objects, EnforcesForeignKeys)
-            : ShadowTableReferences.None;
-        Hooks.Authorizer.Blockers = (shadows, Rules.ChecksColumnCalls ? ColumnCalls.FindForbidden(objects) : null);
+        Hooks.Authorizer.Blockers = (
+            FindShadowReferences(objects),
+            Rules.ChecksColumnCalls ? ColumnCalls.FindForbidden(objects) : null
+        );
 
         Connect(Connection, tables.Select(static table => table.Name));
+        Hooks.Settings.AreStale = true;
+    }
+
+    /// <summary>
+    /// Like <see cref="ReloadSchema"/>, if the only change since the last reload is the creation of objects. Analyzes
+    /// only those, unless they need more than an addition to the schema information.
+    /// </summary>
+    internal void LoadCreated()
+    {
+        SchemaObject[] created = SchemaObject.ReadCreated(Connection, Names.Objects.Count);
+
+        // The costs of views can depend on the order in which they are analyzed.
+        if (
+            Temporary.IsUsed
+            || Array.Exists(created, static each => each.IsVirtual || each.Type[0] == (byte)'v')
+            || ColumnCalls.FindForbidden(created).Count > 0
+        )
+        {
+            ReloadSchema();
+            return;
+        }
+
+        SchemaObject[] objects = SchemaObject.Merge(Names.Objects, created);
+        BeginSchema(objects);
+        DeferredKeys.ScanCreated(created);
+        Costs = new SchemaCosts(created, Rules.ReadsAsSqlite, Rules.BoundsEstimates, earlier: Costs);
+        Hooks.Authorizer.Names = Names = new SchemaNames(Connection, objects, Costs, (Names, created));
+        Hooks.Authorizer.Blockers = (FindShadowReferences(objects), Hooks.Authorizer.Blockers.Calls);
+
+        // A virtual table may have lacked a table that it reads.
+        Connect(Connection, Names.VirtualTables);
         Hooks.Settings.AreStale = true;
     }
 
@@ -591,6 +617,21 @@ internal sealed class WriterSession : IDisposable
         Begin();
         ReloadSchema();
     }
+
+    private void BeginSchema(SchemaObject[] objects)
+    {
+        SchemaNumber++;
+        _triggers = default;
+        Cache.Clear();
+        Hooks.Ids?.Forget();
+        Hooks.Observer?.SchemaChanged(objects);
+        Capture?.FollowSchema(objects);
+    }
+
+    private ShadowTableReferences FindShadowReferences(SchemaObject[] objects) =>
+        Rules.GuardsShadowTables && Names.VirtualTables.Count > 0
+            ? ShadowTableReferences.Find(objects, EnforcesForeignKeys)
+            : ShadowTableReferences.None;
 
     // Makes a schema change. While foreign keys are on, a foreign key to a column of sqlite_master makes every CREATE
     // fail to compile, so they are turned off if necessary.
