@@ -14,6 +14,7 @@ from typing import Any
 from urllib.parse import quote
 
 import pytest
+import sqlalchemy as sa
 from cluster import HANG_LIMIT, PROGRAM, ROOT, Cluster, prepared, run
 
 import graft
@@ -58,7 +59,7 @@ def test_an_account_has_its_own_permissions(secure: SecureNode) -> None:
 def test_an_account_with_table_permissions_is_told_to_turn_foreign_keys_on(secure: SecureNode) -> None:
     url = f"graft://{secure.host}?ca={secure.ca}"
     with closing(graft.connect(url, token=secure.token)) as admin:
-        admin.execute("CREATE TABLE sale(body)")
+        admin.execute("CREATE TABLE IF NOT EXISTS sale(body)")
     body = os.urandom(300_000)
 
     with (
@@ -70,6 +71,31 @@ def test_an_account_with_table_permissions_is_told_to_turn_foreign_keys_on(secur
     with closing(graft.connect(url, user="clerk", password=PASSWORD, foreign_keys=True)) as clerk, clerk:
         clerk.execute("INSERT INTO sale VALUES (?)", [body])
         assert clerk.execute("SELECT * FROM sale").fetchall() == [(body,)]
+
+
+@pytest.mark.parametrize("begin", ["", "BEGIN"])
+def test_an_account_with_table_permissions_reflects_as_with_a_query_per_table(secure: SecureNode, begin: str) -> None:
+    url = f"graft://{secure.host}?ca={secure.ca}&foreign_keys=on"
+    with closing(graft.connect(url, token=secure.token)) as admin:
+        admin.executescript("CREATE TABLE IF NOT EXISTS sale(body); CREATE TABLE IF NOT EXISTS wage(cents)")
+    engine = sa.create_engine(url, poolclass=sa.NullPool, connect_args={"user": "clerk", "password": PASSWORD})
+
+    def reflect(connection: sa.Connection, *choices: list[str]) -> object:
+        inspector = sa.inspect(connection)
+        try:
+            found = [inspector.get_multi_columns(filter_names=names, **everything) for names in choices]
+        except sa.exc.DBAPIError as error:
+            return str(error.orig)
+        return repr([item for each in found for item in each.items()])
+
+    everything: dict[str, Any] = {"kind": sa.engine.ObjectKind.ANY, "scope": sa.engine.ObjectScope.ANY}
+    with engine.connect() as connection:
+        connection.exec_driver_sql(begin)
+        together = reflect(connection, ["sale", "SALE"]), reflect(connection, ["sale", "wage"])
+        separately = reflect(connection, ["sale"], ["SALE"]), reflect(connection, ["sale"], ["wage"])
+
+    assert together == separately
+    assert "body" in str(together[0])
 
 
 @pytest.mark.parametrize(
