@@ -1,6 +1,7 @@
 package graft
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
 	"database/sql/driver"
@@ -84,8 +85,36 @@ func (c *conn) QueryContext(ctx context.Context, sql string, arguments []driver.
 	return (&prepared{c, sql, parse(sql)}).QueryContext(ctx, arguments)
 }
 
-// Prepare sends nothing. The nodes cache compiled statements by their text.
-func (c *conn) Prepare(sql string) (driver.Stmt, error) { return &prepared{c, sql, parse(sql)}, nil }
+func (c *conn) Prepare(sql string) (driver.Stmt, error) {
+	return c.PrepareContext(context.Background(), sql)
+}
+
+// PrepareContext only checks the first statement. The nodes cache compiled statements by their text.
+func (c *conn) PrepareContext(ctx context.Context, sql string) (driver.Stmt, error) {
+	p := &prepared{c, sql, parse(sql)}
+	if len(p.statements) == 0 || !p.statements[0].isExplainable {
+		return p, nil
+	}
+	// A transaction that began with this read could conflict with writes that precede its real first statement.
+	if c.mustBegin {
+		c.mustBegin = false
+		defer func() { c.mustBegin = true }()
+	}
+	first := &p.statements[0]
+	plan, err := c.run(ctx, &request{
+		operation: opExecute,
+		sql:       "EXPLAIN QUERY PLAN " + first.sql,
+		rows:      1,
+		width:     first.parameters,
+		values:    bytes.Repeat([]byte{tagNull}, first.parameters),
+	})
+	plan.close()
+	// An account may be allowed to run a statement, but not to explain it.
+	if err != nil && !errors.Is(err, ErrAuth) {
+		return nil, err
+	}
+	return p, nil
+}
 
 func (c *conn) execute(ctx context.Context, s *statement, arguments []driver.NamedValue, start int) (*response, error) {
 	if s.isRollback && c.inTransaction() {

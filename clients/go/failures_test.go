@@ -64,9 +64,10 @@ func TestCancelingATransactionRollsItBackAndKeepsTheConnection(t *testing.T) {
 
 func TestThePoolNeverRepeatsAWriteWithAnUnknownOutcome(t *testing.T) {
 	direct, db, r := relayed(t, "failover_timeout=0")
+	prepared := must(db.Prepare(insert))
 	for i, write := range []func() error{
 		func() error { return errorOf(db.Exec(insert)) },
-		func() error { return errorOf(must(db.Prepare(insert)).Exec()) },
+		func() error { return errorOf(prepared.Exec()) },
 		func() error { return errorOf(db.Query(insert + " RETURNING id")) },
 		func() error { return errorOf(db.Exec(insert+"; DELETE FROM t WHERE ?", true)) },
 	} {

@@ -4,8 +4,10 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -60,6 +62,34 @@ func TestParameters(t *testing.T) {
 	fails(t, errorOf(db.Exec("SELECT ?, ?", 1)), ErrRange)
 	fails(t, errorOf(db.Exec("SELECT :a", b)), ErrRange)
 	fails(t, errorOf(db.Exec("SELECT 1; SELECT ?")), ErrRange)
+}
+
+func TestPrepareChecksAStatementWithoutRunningIt(t *testing.T) {
+	db := create(t, "")
+	must(db.Exec("CREATE TEMP TABLE own(n); CREATE VIRTUAL TABLE search USING fts5(n)"))
+
+	for _, text := range []string{"SELEC 1", "SELECT missing FROM t", "INSERT INTO missing VALUES (?)"} {
+		fails(t, errorOf(db.Prepare(text)), ErrError)
+	}
+	for _, text := range []string{
+		"", "ANALYZE", "REINDEX", "VACUUM", "PRAGMA query_only = ON", "ALTER TABLE t ALTER COLUMN n TO n TEXT",
+		"INSERT INTO t(n) VALUES (:a), (random()) RETURNING id", "UPDATE own SET n = ?3", "DELETE FROM search",
+		"SELECT * FROM t LIMIT ?", "CREATE TABLE u(n); INSERT INTO u VALUES (1)",
+	} {
+		fails(t, errorOf(db.Prepare(text)), nil)
+	}
+	equal(t, count(db), 0)
+
+	tx := must(db.Begin())
+	add := must(tx.Prepare("INSERT INTO t(n) VALUES (?)"))
+	must(open(t, host, "").Exec(insert))
+	must(add.Exec(2))
+	must(tx.Exec("CREATE TABLE u(n)"))
+	must(must(tx.Prepare("INSERT INTO u VALUES (?)")).Exec(3))
+	fails(t, errorOf(tx.Prepare("SELEC 1")), ErrError)
+	equal(t, scalar(tx, "SELECT sum(n) FROM (SELECT n FROM t UNION SELECT n FROM u)"), any(int64(6)))
+	fails(t, tx.Rollback(), nil)
+	equal(t, count(db), 1)
 }
 
 func TestSeveralStatements(t *testing.T) {
@@ -133,15 +163,20 @@ func TestAFailedCommitEndsItsTransaction(t *testing.T) {
 	equal(t, count(open(t, host, "")), 1)
 }
 
-func TestAnImmediateTransactionTakesTheLockUnlessItIsReadOnly(t *testing.T) {
-	tx := must(create(t, "_txlock=immediate").Begin())
-	defer tx.Rollback()
-	other := open(t, host, "_txlock=immediate&_busy_timeout=1")
+func TestATransactionBeginsWithTheURLsLockUnlessItIsReadOnly(t *testing.T) {
+	_, db, r := relayed(t, "_txlock=immediate")
+	var isSent atomic.Bool
+	r.inject(fault{"BEGIN IMMEDIATE", false, func(client net.Conn) {
+		isSent.Store(true)
+		client.Close()
+	}})
 
-	reader := must(other.BeginTx(background, &sql.TxOptions{ReadOnly: true}))
-	equal(t, scalar(reader, "SELECT count(*) FROM t"), any(int64(0)))
-	fails(t, reader.Commit(), nil)
-	fails(t, errorOf(other.Begin()), ErrBusy)
+	for _, isReadOnly := range []bool{true, false} {
+		tx := must(db.BeginTx(background, &sql.TxOptions{ReadOnly: isReadOnly}))
+		equal(t, scalar(tx, "SELECT count(*) FROM t"), any(int64(0)))
+		fails(t, tx.Commit(), nil)
+		equal(t, isSent.Load(), !isReadOnly)
+	}
 }
 
 func TestBatch(t *testing.T) {

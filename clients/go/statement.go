@@ -19,6 +19,8 @@ type statement struct {
 	commits      bool // whether the statement can commit an open transaction
 	isRollback   bool // of the whole transaction, not only to a savepoint
 	hasReturning bool
+	// EXPLAIN would apply some pragmas, and the node compiles some of the other statements only after rewriting them.
+	isExplainable bool
 }
 
 // parse returns the statements of a text, without empty ones. It ends them by the rules of sqlite3_complete.
@@ -43,6 +45,8 @@ func (s *statement) scan(sql, keyword string) string {
 	s.writes = !s.commits &&
 		!isAny(keyword, "SELECT", "WITH", "VALUES", "BEGIN", "SAVEPOINT", "ROLLBACK", "EXPLAIN", "PRAGMA")
 	s.isRollback = isAny(keyword, "ROLLBACK")
+	s.isExplainable = !s.commits &&
+		!isAny(keyword, "BEGIN", "SAVEPOINT", "ROLLBACK", "EXPLAIN", "PRAGMA", "CREATE", "ALTER", "DROP", "VACUUM")
 	isWith, isInHead, isTrigger := isAny(keyword, "WITH"), true, false
 	var word, last, beforeLast string
 	rest := sql
