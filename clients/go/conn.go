@@ -228,6 +228,7 @@ func (p *prepared) Exec([]driver.Value) (driver.Result, error) { return nil, dri
 func (p *prepared) Query([]driver.Value) (driver.Rows, error)  { return nil, driver.ErrSkip }
 
 func (p *prepared) ExecContext(ctx context.Context, arguments []driver.NamedValue) (driver.Result, error) {
+	defer p.endOwnTransaction(p.conn.inTransaction())
 	// A lost transaction blocks a script, but not a text that starts with ROLLBACK.
 	if len(p.statements) > 1 && len(arguments) == 0 && !p.statements[0].isRollback {
 		if err := p.conn.executeScript(ctx, p.sql); err != nil {
@@ -253,6 +254,7 @@ func (p *prepared) ExecContext(ctx context.Context, arguments []driver.NamedValu
 }
 
 func (p *prepared) QueryContext(ctx context.Context, arguments []driver.NamedValue) (driver.Rows, error) {
+	defer p.endOwnTransaction(p.conn.inTransaction())
 	last, err := p.run(ctx, arguments)
 	if err != nil {
 		return nil, err
@@ -261,6 +263,20 @@ func (p *prepared) QueryContext(ctx context.Context, arguments []driver.NamedVal
 		return nil, errResultLost
 	}
 	return newRows(last, p.conn.location)
+}
+
+// endOwnTransaction rolls back a lost transaction if the call began it and was going to commit it. The application
+// can't do that once the connection is back in the pool, where it would fail all later calls.
+func (p *prepared) endOwnTransaction(wasOpen bool) {
+	if wasOpen || p.conn.failure == nil {
+		return
+	}
+	for i := len(p.statements) - 1; i >= 0 && !p.statements[i].begins; i-- {
+		if p.statements[i].commits || p.statements[i].isRollback {
+			p.conn.rollback()
+			return
+		}
+	}
 }
 
 // run executes the statements one by one, and returns the last response.

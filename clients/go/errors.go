@@ -64,10 +64,10 @@ func (code ErrNoExtended) Error() string { return fmt.Sprintf("SQLite result cod
 
 // ErrTransactionLost matches an [Error] after which the transaction is rolled back, for example by a conflict or a
 // failover. The transaction's further statements fail until it is ended. Retry the whole transaction.
-var ErrTransactionLost = errors.New("the transaction was rolled back; retry it")
+var ErrTransactionLost = errors.New("the transaction was lost; roll it back, and retry it")
 
 var (
-	errResultLost     = newError(ErrError, "the write was applied, but its result was lost in a failover; don't repeat it")
+	errResultLost     = newError(ErrError, "the write was applied, but a failover lost its result; don't repeat it")
 	errMisplacedBatch = newError(ErrMisuse, "a Batch must be the only argument of a single statement")
 )
 
@@ -103,7 +103,8 @@ func (e Error) As(target any) bool {
 }
 
 func newError[Code ErrNo | ErrNoExtended](code Code, format string, arguments ...any) Error {
-	return Error{Code: ErrNo(code & 0xFF), ExtendedCode: ErrNoExtended(code), message: fmt.Sprintf(format, arguments...)}
+	message := fmt.Sprintf(format, arguments...)
+	return Error{Code: ErrNo(code & 0xFF), ExtendedCode: ErrNoExtended(code), message: message}
 }
 
 func transactionLost(code ErrNoExtended, reason any) Error {

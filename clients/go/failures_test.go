@@ -103,6 +103,17 @@ func TestATransactionThatThePoolDoesNotKnowNeverContinuesInAutocommit(t *testing
 	equal(t, count(direct), 1)
 }
 
+func TestACallThatLosesItsOwnTransactionLeavesTheConnectionUsable(t *testing.T) {
+	direct, db, r := relayed(t, "")
+	r.inject(fault{"INSERT", true, func(client net.Conn) { client.Close() }})
+	text := "BEGIN; INSERT INTO t(n) VALUES (?); COMMIT"
+
+	fails(t, errorOf(db.Exec(text, 1)), ErrTransactionLost)
+
+	must(db.Exec(text, 1))
+	equal(t, count(direct), 1)
+}
+
 func TestTheFirstStatementOfATransactionFailsOver(t *testing.T) {
 	direct, db, r := relayed(t, "")
 	r.inject(fault{insert, true, func(client net.Conn) { client.Close() }})

@@ -96,7 +96,8 @@ func readFrame(source *bufio.Reader) (frame, error) {
 	leader := responseHeaderBytes + uint64(little.Uint32(header[52:]))
 	columns := leader + uint64(header[7])
 	body := columns + uint64(little.Uint32(header[56:]))
-	if f.kind > kindError || size > math.MaxInt32 || body > size || (f.kind == kindError && body+errorHeaderBytes > size) {
+	if f.kind > kindError || size > math.MaxInt32 || body > size ||
+		(f.kind == kindError && body+errorHeaderBytes > size) {
 		return frame{}, errInvalidFrame
 	}
 	f.data = make([]byte, size)

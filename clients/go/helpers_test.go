@@ -74,7 +74,8 @@ func databaseName() string { return fmt.Sprintf("go%d-%d", os.Getpid(), database
 
 // open returns another pool for the latest database.
 func open(t *testing.T, address, options string) *sql.DB {
-	db := must(sql.Open("graft", fmt.Sprintf("graft://%s/%s?_busy_timeout=240000&%s", address, databaseName(), options)))
+	url := fmt.Sprintf("graft://%s/%s?_busy_timeout=240000&%s", address, databaseName(), options)
+	db := must(sql.Open("graft", url))
 	db.SetMaxOpenConns(1)
 	t.Cleanup(func() { db.Close() })
 	return db

@@ -134,9 +134,10 @@ func TestTransactions(t *testing.T) {
 	for _, commits := range []bool{false, true} {
 		tx := must(db.BeginTx(background, &sql.TxOptions{Isolation: sql.LevelReadCommitted}))
 		fails(t, errorOf(tx.Exec("SELEC")), ErrError)
-		for _, text := range []string{insert, "SAVEPOINT a", insert, "ROLLBACK TO a", "RELEASE a", insert + ";" + insert} {
+		for _, text := range []string{insert, "SAVEPOINT a", insert, "ROLLBACK TO a", "RELEASE a"} {
 			must(tx.Exec(text))
 		}
+		must(tx.Exec(insert + ";" + insert))
 		for rows := must(tx.Query("SELECT id FROM t")); rows.Next(); {
 			must(tx.Exec(insert))
 		}
@@ -185,7 +186,8 @@ func TestBatch(t *testing.T) {
 
 	equal(t, must(must(db.Exec(add, Batch{{1, true}, {uint8(2), sql.NullString{}}})).RowsAffected()), 2)
 	equal(t, must(must(db.Exec(add, Batch{})).RowsAffected()), 0)
-	equal(t, errorOf(db.Exec(add, Batch{{3, 0}, {1, 0}})).Error(), "UNIQUE constraint failed: t.id (at index 1 of the batch)")
+	_, err := db.Exec(add, Batch{{3, 0}, {1, 0}})
+	equal(t, err.Error(), "UNIQUE constraint failed: t.id (at index 1 of the batch)")
 	fails(t, errorOf(db.Exec(add, Batch{{3}})), ErrRange)
 	fails(t, errorOf(db.Exec(add, 3, Batch{})), ErrMisuse)
 	fails(t, errorOf(db.Exec(add+";"+add, Batch{{3, 0}})), ErrMisuse)

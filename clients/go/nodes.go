@@ -81,7 +81,8 @@ func (n *nodes) attempt(ctx context.Context, frame []byte, skipsCheck bool) (*re
 		n.connector.lastHost.Store(int32(n.current))
 	}
 	if result.kind == kindError && result.action == actionResend {
-		return nil, &nodeError{message: result.message(), mayHaveRun: result.flags&flagMayHaveRun != 0, isTemporary: true}
+		mayHaveRun := result.flags&flagMayHaveRun != 0
+		return nil, &nodeError{message: result.message(), mayHaveRun: mayHaveRun, isTemporary: true}
 	}
 	return result, nil
 }

@@ -79,7 +79,8 @@ func (r *rows) ColumnTypeScanType(i int) reflect.Type {
 		return reflect.TypeOf(sql.NullString{})
 	case name == "BLOB":
 		return reflect.TypeOf(sql.RawBytes{})
-	case isAny(name, "REAL", "FLOAT", "NUMERIC") || strings.Contains(name, "DOUBLE") || strings.Contains(name, "DECIMAL"):
+	case isAny(name, "REAL", "FLOAT", "NUMERIC"),
+		strings.Contains(name, "DOUBLE") || strings.Contains(name, "DECIMAL"):
 		return reflect.TypeOf(sql.NullFloat64{})
 	case r.columns[i].isTime:
 		return reflect.TypeOf(sql.NullTime{})

@@ -16,6 +16,7 @@ type statement struct {
 	names      map[string]int // the index of each named parameter, by its name with the prefix
 	// Whether the statement is expected to change the database. If another one does, the node asks for a key.
 	writes       bool
+	begins       bool
 	commits      bool // whether the statement can commit an open transaction
 	isRollback   bool // of the whole transaction, not only to a savepoint
 	hasReturning bool
@@ -41,12 +42,12 @@ func parse(sql string) (statements []statement) {
 
 // scan reads the statement at the start of a text, and returns the rest.
 func (s *statement) scan(sql, keyword string) string {
-	s.commits = isAny(keyword, "COMMIT", "END", "RELEASE")
-	s.writes = !s.commits &&
-		!isAny(keyword, "SELECT", "WITH", "VALUES", "BEGIN", "SAVEPOINT", "ROLLBACK", "EXPLAIN", "PRAGMA")
+	s.begins, s.commits = isAny(keyword, "BEGIN", "SAVEPOINT"), isAny(keyword, "COMMIT", "END", "RELEASE")
 	s.isRollback = isAny(keyword, "ROLLBACK")
-	s.isExplainable = !s.commits &&
-		!isAny(keyword, "BEGIN", "SAVEPOINT", "ROLLBACK", "EXPLAIN", "PRAGMA", "CREATE", "ALTER", "DROP", "VACUUM")
+	if !s.begins && !s.commits && !s.isRollback && !isAny(keyword, "EXPLAIN", "PRAGMA") {
+		s.writes = !isAny(keyword, "SELECT", "WITH", "VALUES")
+		s.isExplainable = !isAny(keyword, "CREATE", "ALTER", "DROP", "VACUUM")
+	}
 	isWith, isInHead, isTrigger := isAny(keyword, "WITH"), true, false
 	var word, last, beforeLast string
 	rest := sql
@@ -67,7 +68,7 @@ func (s *statement) scan(sql, keyword string) string {
 	}
 }
 
-// addParameter numbers parameters as SQLite does (https://sqlite.org/lang_expr.html#varparam), and ignores other tokens.
+// addParameter numbers parameters as SQLite does (https://sqlite.org/lang_expr.html#varparam).
 func (s *statement) addParameter(word string) {
 	switch {
 	case word == "?":

@@ -130,7 +130,8 @@ func (s *stream) lookUp(ctx context.Context, r *request, reason error) (*respons
 // receive reports whether a response completes the request. Otherwise the request now has a new key.
 func (s *stream) receive(r *request, result *response) (isFinal bool, err error) {
 	action := result.action
-	if result.kind == kindError && action != actionFail && action != actionNewKey && action != actionRestartTransaction {
+	if result.kind == kindError &&
+		action != actionFail && action != actionNewKey && action != actionRestartTransaction {
 		r.flags |= flagResent
 		return true, s.giveUp(r, result.message())
 	}
@@ -219,8 +220,8 @@ func (s *stream) giveUp(r *request, reason string) error {
 		// The session's next write would discard this one's result.
 		s.session = session{}
 		if s.failure != nil {
-			s.failure = newError(ErrMisuse, "the statement didn't run, because the last commit has an unknown outcome; "+
-				"run ROLLBACK first")
+			s.failure = newError(ErrMisuse, "the statement didn't run, because the last commit has an unknown "+
+				"outcome; run ROLLBACK first")
 		}
 		return &UnknownOutcomeError{Key: r.key, reason: reason}
 	case s.failure != nil:

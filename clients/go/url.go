@@ -27,8 +27,10 @@ var (
 	tokenPattern    = regexp.MustCompile(`^[!-~]+$`)
 
 	// Other names that go-sqlite3 has for the options.
-	optionAliases = map[string]string{"_foreign_keys": "foreign_keys", "_fk": "foreign_keys", "_timeout": "_busy_timeout"}
-	booleans      = map[string]bool{
+	optionAliases = map[string]string{
+		"_foreign_keys": "foreign_keys", "_fk": "foreign_keys", "_timeout": "_busy_timeout",
+	}
+	booleans = map[string]bool{
 		"on": true, "true": true, "yes": true, "1": true, "off": false, "false": false, "no": false, "0": false,
 	}
 )
@@ -147,7 +149,8 @@ func (o *options) hosts(list string) []string {
 		if match != nil && match[2] != "" {
 			port, _ = strconv.Atoi(match[2])
 		}
-		if o.require(match != nil && port > 0 && port < 65536, "hosts must have the form HOST[:PORT], separated by commas") {
+		isValid := match != nil && port > 0 && port < 65536
+		if o.require(isValid, "hosts must have the form HOST[:PORT], separated by commas") {
 			hosts[i] = match[1] + ":" + strconv.Itoa(port)
 		}
 	}

@@ -75,7 +75,8 @@ func run(r request) (_ object, err error) {
 	switch r.Op {
 	case "connect":
 		url := strings.TrimSuffix("graft://"+strings.Join(r.Hosts, ",")+"/"+r.Database, "/") + fmt.Sprintf(
-			"?failover_timeout=%f&_busy_timeout=%f&consistency=%s", r.FailoverTimeout, 1000*r.LockTimeout, r.Consistency)
+			"?failover_timeout=%f&_busy_timeout=%f&consistency=%s",
+			r.FailoverTimeout, 1000*r.LockTimeout, r.Consistency)
 		if databases[id], err = sql.Open("graft", url); err == nil {
 			connections[id], err = databases[id].Conn(ctx)
 		}
