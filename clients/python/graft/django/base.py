@@ -47,9 +47,12 @@ class DatabaseWrapper(sqlite.DatabaseWrapper):
         return self.connection.cursor(_Cursor)
 
     def is_usable(self) -> bool:
-        # The driver reconnects by itself, except to a database that was dropped and created again. Replacing the
-        # connection after an error covers that case, whereas a test query would wait for the whole of an outage.
-        return not self.errors_occurred
+        # The driver reconnects by itself, except to a database that was dropped and created again.
+        try:
+            self.connection.execute("SELECT 1")
+        except graft.Error:
+            return False
+        return True
 
     def is_in_memory_db(self) -> bool:
         return False

@@ -77,6 +77,7 @@ class CommitTests(TransactionTestCase):
         self.assertEqual(shops.count(), 1)
         with self.assertRaisesMessage(OperationalError, "regexp"):
             shops.update(name="")
+        self.assertTrue(connection.is_usable())
 
     def test_rebuilding_a_table_keeps_the_rows_that_refer_to_it(self) -> None:
         Sale.objects.create(shop=Shop.objects.create(name="corner"), at=NOON)
