@@ -121,6 +121,7 @@ public sealed class ForeignKeyViolationTests
             CREATE TRIGGER c AFTER UPDATE ON owner BEGIN DELETE FROM team WHERE id=new.id; END;
             CREATE TABLE club(id INT PRIMARY KEY); INSERT INTO club VALUES (7), (8);
             CREATE TABLE fan(club INT REFERENCES club); INSERT INTO fan VALUES (7);
+            CREATE TABLE badge(id, team INT DEFAULT 55 REFERENCES team); INSERT INTO badge VALUES (1, NULL);
             CREATE TABLE quoting(id REFERENCES 'it''s'(id)); INSERT INTO quoting VALUES (1);
             """;
         string[] violating =
@@ -159,6 +160,7 @@ public sealed class ForeignKeyViolationTests
             "CREATE TABLE fresh(a); INSERT INTO other VALUES (9, 55)",
             "CREATE TABLE fresh(a REFERENCES parent); INSERT INTO fresh VALUES (55)",
             "ALTER TABLE tree ADD COLUMN extra REFERENCES PARENT DEFAULT 55",
+            "ALTER TABLE badge DROP COLUMN team; ALTER TABLE badge ADD COLUMN team INT DEFAULT 55 REFERENCES team",
             "ALTER TABLE tree RENAME TO a; INSERT INTO a VALUES (9, 55); ALTER TABLE a RENAME TO tree",
             "DROP TABLE slot; CREATE TABLE slot(id INTEGER PRIMARY KEY, name UNIQUE ON CONFLICT REPLACE)",
             "DROP TABLE \"it's\"; CREATE TABLE \"it's\"(id UNIQUE)",

@@ -19,6 +19,9 @@ internal sealed class UncheckedWrites
     /// <summary>The tables and views, by case-folded name.</summary>
     internal IReadOnlyDictionary<string, Table> Tables => _tables;
 
+    /// <summary>The case-folded names of the altered tables, even those that end up with the same text.</summary>
+    internal HashSet<string> Altered { get; } = new(StringComparer.Ordinal);
+
     /// <summary>Whether a statement uses <c>REPLACE</c>, whose deletions SQLite doesn't report.</summary>
     internal bool MayReplace { get; set; }
 

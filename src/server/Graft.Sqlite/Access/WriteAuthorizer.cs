@@ -554,6 +554,7 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
                 return Refuse(SqlErrors.RenamedVectorTable);
             case AuthorizerAction.AlterTable:
                 Traits |= StatementTraits.Alters | StatementTraits.ReadsAllRows;
+                Unchecked?.Altered.Add(NameText.Fold(NameText.Of(second)));
                 return IsShadowOfClient(second) ? Refuse(Errors.ShadowTable(Encoding.UTF8.GetString(second)))
                     : OwnNames.Is(first, "temp"u8) && !Temporary.IsAllowed ? Refuse(Errors.TemporaryObject)
                     : OwnNames.IsOurs(second) ? Refuse(Errors.ReservedName)

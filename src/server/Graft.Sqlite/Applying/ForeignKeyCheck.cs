@@ -160,7 +160,12 @@ internal sealed class ForeignKeyCheck(
         }
 
         schema.Refresh();
-        List<string>? redefined = RedefinedKeys.FindTables(session.Connection, _objectsBefore, session.Names.Objects);
+        List<string>? redefined = RedefinedKeys.FindTables(
+            session.Connection,
+            _objectsBefore,
+            session.Names.Objects,
+            writes.Altered
+        );
         return redefined is null || !hasWrites
             ? redefined
             : [.. redefined.Union(FindWritten(writes).Suspects, StringComparer.Ordinal)];

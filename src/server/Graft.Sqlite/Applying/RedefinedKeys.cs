@@ -8,12 +8,13 @@ internal static class RedefinedKeys
     // With more names, searching each definition for them takes longer than asking SQLite for its foreign keys.
     private const int SearchedNamesMax = 16;
 
-    /// <summary>Returns the tables with a foreign key from or to a table that differs between two schemas.</summary>
+    /// <summary>Returns the tables with a foreign key from or to a table that was altered or redefined.</summary>
     /// <returns>Null if a virtual table differs, because its module can write to other tables.</returns>
     internal static List<string>? FindTables(
         SqliteConnection connection,
         IReadOnlyList<SchemaObject> before,
-        IReadOnlyList<SchemaObject> after
+        IReadOnlyList<SchemaObject> after,
+        IEnumerable<string> altered
     )
     {
         List<SchemaObject> differences = SchemaObject.Differences(before, after);
@@ -27,6 +28,7 @@ internal static class RedefinedKeys
         HashSet<string> changed = differences
             .Where(static each => each.IsRelation || each.Sql.AsSpan().StartsWith("CREATE UNIQUE "u8))
             .Select(static each => NameText.Fold(NameText.Of(each.Table)))
+            .Concat(altered)
             .ToHashSet(StringComparer.Ordinal);
 
         // Quoting can change the spelling of a name with other characters.
