@@ -205,11 +205,15 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                 PrepareAsync(transaction)
             );
             ReadOnlyMemory<byte> command = RemoteCall.ReadAnswer(prepared, out _, out _);
+
+            // Each attempt makes a copy, which no queue counts. Without the memory, the client sends parts instead.
+            using HeapLimit.Reservation copy = HeapLimit.ForRequest(command.Length);
             return command.Span is [SqlFormat.Version, (byte)SqlCommandKind.Transaction, ..]
                 ? new ExpandedCommit((byte[])[.. reference.Span[..^CommitReference.Bytes], .. command.Span], Settle)
                 : new ExpandedCommit(reference);
         }
-        catch (Exception exception) when (exception is TransactionRefusedException or ObjectDisposedException)
+        catch (Exception exception)
+            when (exception is TransactionRefusedException or ObjectDisposedException or InsufficientMemoryException)
         {
             return new ExpandedCommit(reference);
         }
