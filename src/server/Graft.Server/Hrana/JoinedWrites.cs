@@ -82,7 +82,13 @@ internal sealed class JoinedWrites(ISqlConnection connection, IReadOnlyList<Hran
         try
         {
             SqlStatement bound = StatementBinder.Bind(statement, out StatementScan scan);
-            return scan is { Info.ChangesRows: true, HasReturning: false } ? bound : null;
+
+            // The use of a lost counter rejects the whole request, before its first statement has run.
+            return
+                scan is { Info.ChangesRows: true, HasReturning: false }
+                && CounterCalls.FindUse([new ConnectionStatement(bound, scan.Info)], CounterFunctions.All) is null
+                ? bound
+                : null;
         }
         catch (HranaException)
         {

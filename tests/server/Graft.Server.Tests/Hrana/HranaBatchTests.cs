@@ -75,6 +75,11 @@ public sealed class HranaBatchTests : IAsyncDisposable
     [InlineData("BEGIN | 0&:INSERT 1 | 1&:UPDATE 2 | DELETE 3", "BEGIN | INSERT 1; UPDATE 2; DELETE 3", "ok ok ok ok")]
     [InlineData("INSERT 1 | INSERT 2", "INSERT 1 | INSERT 2", "ok ok")]
     [InlineData(
+        "BEGIN | UPDATE 1 | INSERT last_insert_rowid()",
+        "BEGIN | UPDATE 1 | INSERT last_insert_rowid()",
+        "ok ok ok"
+    )]
+    [InlineData(
         "BEGIN | INSERT 1 | INSERT 2 | SELECT 3 | INSERT 4 | INSERT 5 returning a | INSERT 6 | INSERT ?",
         "BEGIN | INSERT 1; INSERT 2 | SELECT 3 | INSERT 4 | INSERT 5 returning a | INSERT 6",
         "ok ok ok ok ok ok ok ARGS_INVALID"
