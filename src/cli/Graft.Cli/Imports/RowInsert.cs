@@ -6,7 +6,7 @@ namespace Graft.Cli;
 /// <summary>Builds the statements that insert a file's rows into the target table.</summary>
 internal sealed class RowInsert
 {
-    // A node's overhead for a statement is negligible beside this many values.
+    // A node's overhead for a statement is negligible compared with this many values.
     private const int JoinedValues = 500;
 
     private readonly ImportTarget _target;
@@ -16,12 +16,14 @@ internal sealed class RowInsert
     private readonly string _single;
     private readonly string _joined;
 
-    internal RowInsert(ImportTarget target)
+    /// <param name="target">The table or view.</param>
+    /// <param name="convertsIntegers">Must be false for a view, whose trigger gets each value without affinity.</param>
+    internal RowInsert(ImportTarget target, bool convertsIntegers = false)
     {
         IReadOnlyList<TableColumn> columns = target.Columns;
         _target = target;
         _stored = target.Stored;
-        _isForNumbers = Array.ConvertAll(_stored, at => columns[at].IsForNumbers);
+        _isForNumbers = Array.ConvertAll(_stored, at => convertsIntegers && columns[at].IsForNumbers);
 
         // A vector's type is a subtype, which SQLite may drop from the rows of a VALUES list.
         bool hasVector = columns.Any(static column => column.VectorParameter is not null);

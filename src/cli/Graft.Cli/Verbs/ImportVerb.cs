@@ -442,11 +442,12 @@ internal static class ImportVerb
         }
 
         run.Inform(plan.TrimEnd());
-        var insert = new RowInsert(target);
+        bool isPlain = await IsPlainAsync(run, connection, target, cancellation);
+        var insert = new RowInsert(target, convertsIntegers: isPlain);
         IEnumerable<ImportStep> steps = file.ReadRows().Select(insert.StepOf);
         var import = new ImportRun(run, connection, "row", ResumeCommand(run, source.Path, table))
         {
-            Rows = await MayJoinRowsAsync(run, connection, target, cancellation) ? insert : null,
+            Rows = isPlain ? insert : null,
         };
         await import.SendAsync(steps, skip, target.Make, file.Rows, cancellation);
         await ReportAsync(
@@ -594,21 +595,25 @@ internal static class ImportVerb
             : columns;
     }
 
-    // For a statement with several rows, SQLite journals each page that it changes. With an index, that is a page for
-    // almost every row, which costs more than the statements that it saves. In the shell's transaction, a failed
-    // request can't be repeated row by row, because the error may have ended the transaction.
-    private static async Task<bool> MayJoinRowsAsync(
+    // Returns whether a statement may insert several rows. SQLite journals each page that such a statement changes.
+    // With an index, that is a page for almost every row, which costs more than the statements that it saves. A trigger
+    // or default could notice that sqlite_sequence and total_changes() are updated only after the statement. In the
+    // shell's transaction, a failed request can't be repeated row by row, because the error may have ended it.
+    private static async Task<bool> IsPlainAsync(
         Invocation run,
         Connection connection,
         ImportTarget target,
         CancellationToken cancellation
     )
     {
-        string indexes = $"SELECT 1 FROM temp.pragma_index_list({SqlValue.FromText(target.Table)})";
+        SqlValue table = SqlValue.FromText(target.Table);
+        string obstacles =
+            $"SELECT 1 FROM temp.pragma_index_list({table}) UNION ALL SELECT 1 FROM sqlite_master "
+            + $"WHERE tbl_name = {table} COLLATE NOCASE AND (type = 'trigger' OR sql LIKE '%changes%')";
         return run.Terminal.Transaction is null
             && (
                 target.IsNew
-                || (await QueryAsync(run, connection, indexes, cancellation)).Results is [SqlRows { Count: 0 }]
+                || (await QueryAsync(run, connection, obstacles, cancellation)).Results is [SqlRows { Count: 0 }]
             );
     }
 

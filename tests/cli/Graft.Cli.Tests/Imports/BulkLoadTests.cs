@@ -43,6 +43,35 @@ public sealed class BulkLoadTests(ImportServer server) : IClassFixture<ImportSer
     }
 
     [Fact]
+    public async Task A_trigger_sees_the_sequence_advance_with_each_row()
+    {
+        await ResetAsync("id INTEGER PRIMARY KEY AUTOINCREMENT, name");
+        await server.WriteAsync(
+            "CREATE TRIGGER number AFTER INSERT ON item BEGIN UPDATE item SET name = "
+                + "(SELECT coalesce(max(seq), 0) + 1 FROM sqlite_sequence WHERE name = 'item') WHERE id = new.id; END"
+        );
+
+        await server.RunAsync(0, "import", await server.SaveAsync("item.csv", Csv(600, static _ => "a")));
+
+        Assert.Equal("600", await server.ReadAsync("SELECT count(*) FROM item WHERE name = id"));
+    }
+
+    [Fact]
+    public async Task The_trigger_of_a_view_gets_the_text_of_a_cell()
+    {
+        await ResetAsync("id INTEGER PRIMARY KEY, name");
+        await server.WriteAsync(
+            "CREATE VIEW code AS SELECT id FROM item; CREATE TRIGGER store INSTEAD OF INSERT ON code "
+                + "BEGIN INSERT INTO item(name) VALUES (new.id); END"
+        );
+
+        await server.RunAsync(0, "import", await server.SaveAsync("code.csv", "id\n007\n"));
+        await server.WriteAsync("DROP VIEW code");
+
+        Assert.Equal("1", await server.ReadAsync("SELECT count(*) FROM item WHERE name = '007'"));
+    }
+
+    [Fact]
     public async Task A_large_transaction_of_a_script_keeps_its_parameters_and_prints_its_rows()
     {
         await ResetAsync("id INTEGER PRIMARY KEY, name");
