@@ -30,6 +30,16 @@ public sealed class PendingSqlTests
     }
 
     [Fact]
+    public void A_no_break_space_after_a_statement_begins_no_other_statement()
+    {
+        var pending = new PendingSql();
+
+        Assert.Single(pending.Add("SELECT 1;\u00A0"));
+
+        Assert.True(pending.IsEmpty);
+    }
+
+    [Fact]
     public void The_lines_of_a_long_statement_are_not_copied_again_for_each_line()
     {
         const int Lines = 5000;

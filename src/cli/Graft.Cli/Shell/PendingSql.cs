@@ -43,8 +43,10 @@ internal sealed class PendingSql
     // Whitespace and complete comments between statements are dropped.
     private void Keep(string text)
     {
+        // SQLite takes a space outside ASCII, as in text from a web page, for a name.
+        bool isBlank = IsEmpty && string.IsNullOrWhiteSpace(text);
         _text.Append(text);
-        if (!_hasToken && _opener.Length == 0)
+        if (isBlank || (!_hasToken && _opener.Length == 0))
         {
             Clear();
         }
