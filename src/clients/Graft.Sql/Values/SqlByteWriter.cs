@@ -171,7 +171,7 @@ internal sealed class SqlByteWriter : IDisposable
 
     private void Grow(int length, int added)
     {
-        // Leave room after a large value, or the few bytes that follow it would double the buffer.
+        // Leave space after a large value, or the few bytes that follow it would double the buffer.
         long wanted = Math.Max(length + (added / 64L), 2L * _buffer.Length);
         byte[] larger = Rent((int)Math.Max(length, Math.Min(Array.MaxLength, wanted)));
         _buffer.AsSpan(0, Length).CopyTo(larger);

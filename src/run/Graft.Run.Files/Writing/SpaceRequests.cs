@@ -35,7 +35,7 @@ internal sealed class SpaceRequests(TimeProvider time)
     /// <summary>Frees space, or waits briefly for the effect of an earlier request.</summary>
     /// <param name="free">The value of <see cref="PageRun.FreeSpace"/>.</param>
     /// <param name="bytes">The number of bytes that the rejected command lacks.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="cancellation">Prevents another attempt after the wait.</param>
     /// <returns>Whether to send the command again.</returns>
     internal async ValueTask<bool> RequestAsync(
         Func<long, ValueTask<bool>> free,
@@ -59,10 +59,7 @@ internal sealed class SpaceRequests(TimeProvider time)
 
         if (mustWait)
         {
-            await Task.Delay(PollInterval, time, cancellation)
-                .ConfigureAwait(
-                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
-                );
+            await Task.Delay(PollInterval, time, CancellationToken.None);
             return !cancellation.IsCancellationRequested;
         }
 

@@ -193,7 +193,8 @@ internal sealed class SchemaNames
         return ErrorClass.IsNodeLocal(code) ? throw connection.Failed(code) : code == ResultCode.Ok && opened!.HasOwn;
     }
 
-    private static HashSet<string> Copy(HashSet<string>? names) => new(names ?? [], StringComparer.Ordinal);
+    private static HashSet<string> Copy(HashSet<string>? names) =>
+        new(names ?? Enumerable.Empty<string>(), StringComparer.Ordinal);
 
     private static string NameOf(SchemaObject schemaObject) =>
         NameText.Fold(Encoding.UTF8.GetString(schemaObject.Name));

@@ -49,7 +49,7 @@ internal sealed class TransactionManager(
 
     private const int ForkBytes = 512 << 10;
 
-    // Leaves room in the commit for the transaction's settings, and for the names of its sender and account.
+    // Leaves space in the commit for the transaction's settings, and for the names of its sender and account.
     private const int CallBytesMax = SqlParts.CommandBytesMax - 1024;
 
     // This error is never logged, so its wording doesn't depend on the rule set.

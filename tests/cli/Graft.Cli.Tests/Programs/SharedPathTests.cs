@@ -48,6 +48,7 @@ public sealed class SharedPathTests : IDisposable
         await using ProgramNode first = await StartNodeAsync("data", "database", PathOf("first.db"));
         var start = new ProcessStartInfo("prlimit", [$"--rss={new RunMark(PathOf("data")).Value}", "cat"])
         {
+            UseShellExecute = false,
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
         };
@@ -64,7 +65,7 @@ public sealed class SharedPathTests : IDisposable
 
         async Task<string?> EchoAsync(string line)
         {
-            await application.StandardInput.WriteLineAsync(line);
+            await application.StandardInput.WriteLineAsync(line.AsMemory(), TestContext.Current.CancellationToken);
             return await application.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken);
         }
     }
