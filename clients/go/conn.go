@@ -12,6 +12,8 @@ import (
 // A conn turns the calls of database/sql into requests. That package makes one call at a time.
 type conn struct {
 	*stream
+	// Whether the last call failed inside a transaction that it began and was going to end.
+	hasUnfinishedCall bool
 }
 
 func (c *conn) Ping(ctx context.Context) error {
@@ -27,9 +29,20 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// With these two methods, database/sql keeps a connection whose transaction was canceled. A connection whose
-// transaction was lost stays valid too: after db.Exec("BEGIN"), a new one would commit the remaining statements.
-func (c *conn) IsValid() bool                      { return true }
+// IsValid is called when the connection returns to the pool. The application can then no longer end the transaction of
+// an unfinished call, and unrelated calls would join it.
+//
+// A connection whose transaction was lost stays valid: after db.Exec("BEGIN"), a new one would commit the remaining
+// statements.
+func (c *conn) IsValid() bool {
+	if c.hasUnfinishedCall {
+		c.hasUnfinishedCall = false
+		c.rollback()
+	}
+	return true
+}
+
+// With this method and IsValid, database/sql keeps a connection whose transaction was canceled.
 func (c *conn) ResetSession(context.Context) error { return nil }
 
 func (c *conn) CheckNamedValue(argument *driver.NamedValue) error {
@@ -213,6 +226,15 @@ func markPartial(err error, isPartial bool) {
 	}
 }
 
+// afterCommits keeps the error of one statement from suggesting a retry of a call that has already committed others.
+func afterCommits(err error) error {
+	if errors.Is(err, ErrBusy) || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return &PartialWriteError{Cause: err}
+	}
+	markPartial(err, true)
+	return err
+}
+
 type prepared struct {
 	conn       *conn
 	sql        string
@@ -227,8 +249,8 @@ func (p *prepared) NumInput() int { return -1 }
 func (p *prepared) Exec([]driver.Value) (driver.Result, error) { return nil, driver.ErrSkip }
 func (p *prepared) Query([]driver.Value) (driver.Rows, error)  { return nil, driver.ErrSkip }
 
-func (p *prepared) ExecContext(ctx context.Context, arguments []driver.NamedValue) (driver.Result, error) {
-	defer p.endOwnTransaction(p.conn.inTransaction())
+func (p *prepared) ExecContext(ctx context.Context, arguments []driver.NamedValue) (_ driver.Result, err error) {
+	defer p.finishCall(&err, p.conn.inTransaction(), p.conn.commits)
 	// A lost transaction blocks a script, but not a text that starts with ROLLBACK.
 	if len(p.statements) > 1 && len(arguments) == 0 && !p.statements[0].isRollback {
 		if err := p.conn.executeScript(ctx, p.sql); err != nil {
@@ -253,8 +275,8 @@ func (p *prepared) ExecContext(ctx context.Context, arguments []driver.NamedValu
 	return r, nil
 }
 
-func (p *prepared) QueryContext(ctx context.Context, arguments []driver.NamedValue) (driver.Rows, error) {
-	defer p.endOwnTransaction(p.conn.inTransaction())
+func (p *prepared) QueryContext(ctx context.Context, arguments []driver.NamedValue) (_ driver.Rows, err error) {
+	defer p.finishCall(&err, p.conn.inTransaction(), p.conn.commits)
 	last, err := p.run(ctx, arguments)
 	if err != nil {
 		return nil, err
@@ -265,17 +287,12 @@ func (p *prepared) QueryContext(ctx context.Context, arguments []driver.NamedVal
 	return newRows(last, p.conn.location)
 }
 
-// endOwnTransaction rolls back a lost transaction if the call began it and was going to commit it. The application
-// can't do that once the connection is back in the pool, where it would fail all later calls.
-func (p *prepared) endOwnTransaction(wasOpen bool) {
-	if wasOpen || p.conn.failure == nil {
-		return
-	}
-	for i := len(p.statements) - 1; i >= 0 && !p.statements[i].begins; i-- {
-		if p.statements[i].commits || p.statements[i].isRollback {
-			p.conn.rollback()
-			return
-		}
+// finishCall accounts for the statements that ran before an error. Its arguments describe the start of the call.
+func (p *prepared) finishCall(err *error, wasOpen bool, commits int) {
+	c := p.conn
+	c.hasUnfinishedCall = *err != nil && !wasOpen && c.inTransaction() && !leavesTransactionOpen(p.statements)
+	if *err != nil && c.commits != commits {
+		*err = afterCommits(*err)
 	}
 }
 

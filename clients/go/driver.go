@@ -81,7 +81,7 @@ type connector struct {
 func (c *connector) Driver() driver.Driver { return Driver{c} }
 
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
-	opened := &conn{newStream(c)}
+	opened := &conn{stream: newStream(c)}
 	if err := opened.Ping(ctx); err != nil {
 		opened.Close()
 		return nil, err

@@ -123,7 +123,8 @@ type Key struct {
 // It wraps neither an [Error] nor a context's error, because applications commonly retry those.
 type UnknownOutcomeError struct {
 	Key Key
-	// Partial is true if the call had further statements, which didn't run.
+	// Partial is true if the key covers only a part of the call: earlier statements were committed, or later ones
+	// didn't run.
 	Partial bool
 	reason  string
 }
@@ -131,7 +132,20 @@ type UnknownOutcomeError struct {
 func (e *UnknownOutcomeError) Error() string {
 	message := "the write may have been applied; call graft.Resolve before you retry (" + e.reason + ")"
 	if e.Partial {
-		message += "; the call's later statements didn't run"
+		message += "; that covers only this part of the call: earlier commits remain, and later statements didn't run"
 	}
 	return message
+}
+
+// PartialWriteError reports a call that had committed some of its statements when the next one failed with [ErrBusy] or
+// a context's error. Don't repeat the whole call.
+//
+// It doesn't wrap its cause, because applications commonly retry those errors.
+type PartialWriteError struct {
+	Cause error
+}
+
+func (e *PartialWriteError) Error() string {
+	return fmt.Sprintf("the call's earlier statements were committed, so don't repeat it; the next one failed: %v",
+		e.Cause)
 }

@@ -114,6 +114,94 @@ func TestACallThatLosesItsOwnTransactionLeavesTheConnectionUsable(t *testing.T) 
 	equal(t, count(direct), 1)
 }
 
+// cancelingContext is canceled once its connection has begun a transaction, so between two statements.
+type cancelingContext struct {
+	context.Context
+	conn *conn
+}
+
+func (c cancelingContext) Err() error {
+	if c.conn.isOpenOnNode() {
+		return context.Canceled
+	}
+	return nil
+}
+
+func TestAFailedCallLeavesNoTransactionOfItsOwnInThePool(t *testing.T) {
+	direct, db, _ := relayed(t, "")
+	canceling, only := cancelingContext{Context: background}, must(db.Conn(background))
+	must(0, only.Raw(func(c any) error { canceling.conn = c.(*conn); return nil }))
+	only.Close()
+	text := "BEGIN; INSERT INTO t(id) VALUES (?); COMMIT"
+
+	fails(t, errorOf(db.ExecContext(canceling, text, 1)), context.Canceled)
+	must(db.Exec(insert))
+	equal(t, count(direct), 1)
+
+	fails(t, errorOf(db.Exec(text, 1)), ErrConstraint)
+	must(db.Exec(insert))
+	equal(t, count(direct), 2)
+}
+
+func TestATransactionThatACallLeavesOpenStaysLost(t *testing.T) {
+	direct, db, r := relayed(t, "")
+	for _, failing := range []string{"changes()", "RELEASE"} {
+		r.inject(fault{failing, true, func(client net.Conn) { client.Close() }})
+		var arguments []any
+		if failing == "RELEASE" {
+			// With an argument, each statement is a request.
+			arguments = []any{1}
+		}
+
+		_, err := db.Exec("BEGIN; SAVEPOINT a; "+insert+"; RELEASE a", arguments...)
+
+		equal(t, err != nil, failing == "RELEASE")
+		fails(t, errorOf(db.Exec(insert)), ErrTransactionLost)
+		equal(t, count(direct), 0)
+		db.Exec("ROLLBACK")
+	}
+}
+
+func TestOnlyTheOutermostSavepointEndsATransaction(t *testing.T) {
+	for text, isOpen := range map[string]bool{
+		"BEGIN; SAVEPOINT a; RELEASE a":                                   true,
+		"BEGIN; SAVEPOINT a; END":                                         false,
+		"BEGIN; ROLLBACK; BEGIN":                                          true,
+		"SAVEPOINT a; SAVEPOINT b; RELEASE b":                             true,
+		"SAVEPOINT a; SAVEPOINT b; RELEASE SAVEPOINT [A];":                false,
+		"SAVEPOINT a; SAVEPOINT a; RELEASE a":                             true,
+		"SAVEPOINT a; ROLLBACK TO a":                                      true,
+		"SAVEPOINT a; SAVEPOINT b; SAVEPOINT a; ROLLBACK TO b; RELEASE a": false,
+	} {
+		equal(t, []any{text, leavesTransactionOpen(parse(text))}, []any{text, isOpen})
+	}
+}
+
+func TestACallThatHasCommittedAStatementIsNotReportedAsRetryable(t *testing.T) {
+	direct, db, r := relayed(t, "failover_timeout=0")
+	execUntilOutage := func(failing, text string) error {
+		defer r.isDown.Store(false)
+		r.inject(fault{failing, false, func(client net.Conn) {
+			r.isDown.Store(true)
+			client.Close()
+		}})
+		return errorOf(db.Exec(text, 1))
+	}
+
+	err := execUntilOutage("SELECT", insert+"; SELECT ?")
+	if partial, ok := err.(*PartialWriteError); !ok || errors.Is(err, ErrBusy) || !errors.Is(partial.Cause, ErrBusy) {
+		t.Errorf("got the error %v", err)
+	}
+
+	err = execUntilOutage("DELETE", insert+"; DELETE FROM t WHERE ?")
+	if unknown, ok := err.(*UnknownOutcomeError); !ok || !unknown.Partial {
+		t.Errorf("got the error %v", err)
+	}
+
+	fails(t, execUntilOutage("VALUES", "SELECT 1; VALUES (?)"), ErrBusy)
+	equal(t, count(direct), 2)
+}
+
 func TestTheFirstStatementOfATransactionFailsOver(t *testing.T) {
 	direct, db, r := relayed(t, "")
 	r.inject(fault{insert, true, func(client net.Conn) { client.Close() }})

@@ -20,6 +20,7 @@ type statement struct {
 	commits      bool // whether the statement can commit an open transaction
 	isRollback   bool // of the whole transaction, not only to a savepoint
 	hasReturning bool
+	savepoint    string // the name in SAVEPOINT, RELEASE or ROLLBACK TO, without its quotes
 	// EXPLAIN would apply some pragmas, and the node compiles some of the other statements only after rewriting them.
 	isExplainable bool
 }
@@ -55,6 +56,9 @@ func (s *statement) scan(sql, keyword string) string {
 		word, rest = nextToken(rest)
 		if word == "" || (word == ";" && (!isTrigger || (beforeLast == ";" && isAny(last, "END")))) {
 			s.sql = sql[:len(sql)-len(rest)]
+			if isAny(keyword, "SAVEPOINT", "RELEASE", "ROLLBACK") && !s.isRollback {
+				s.savepoint = strings.Trim(last, "'\"`[]")
+			}
 			return rest
 		}
 		if isInHead {
@@ -66,6 +70,31 @@ func (s *statement) scan(sql, keyword string) string {
 		s.hasReturning = s.hasReturning || isAny(word, "RETURNING")
 		s.addParameter(word)
 	}
+}
+
+// leavesTransactionOpen reports whether a transaction is open after the statements succeed, if none was open before.
+func leavesTransactionOpen(statements []statement) bool {
+	// The stack of savepoints. BEGIN adds one without a name, which no RELEASE can remove.
+	var open []string
+	for _, s := range statements {
+		switch {
+		case s.begins:
+			open = append(open, s.savepoint)
+		case s.savepoint != "":
+			i := len(open) - 1
+			for i >= 0 && !isAny(open[i], s.savepoint) {
+				i--
+			}
+			if i >= 0 && s.commits {
+				open = open[:i]
+			} else if i >= 0 {
+				open = open[:i+1]
+			}
+		case s.commits || s.isRollback:
+			open = nil
+		}
+	}
+	return len(open) > 0
 }
 
 // addParameter numbers parameters as SQLite does (https://sqlite.org/lang_expr.html#varparam).

@@ -22,6 +22,8 @@ type stream struct {
 	mustBegin bool
 	// Why the transaction ended without the application's knowledge. Every request returns it until a rollback.
 	failure error
+	// The number of requests that are known to have committed.
+	commits int
 }
 
 func newStream(c *connector) *stream {
@@ -142,6 +144,9 @@ func (s *stream) receive(r *request, result *response) (isFinal bool, err error)
 	s.mustBegin = s.mustBegin && !s.isOpenOnNode() && result.kind == kindError
 	switch {
 	case result.kind == kindDone:
+		if r.key.Session != 0 && !s.isOpenOnNode() {
+			s.commits++
+		}
 		return true, nil
 	case action != actionNewKey:
 		return true, s.errorOf(r, result)
