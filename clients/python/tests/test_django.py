@@ -3,13 +3,15 @@
 import os
 import random
 import sqlite3
+import subprocess
+import sys
 from contextlib import closing
 from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
-from cluster import ROOT, Cluster, prepared, run
+from cluster import HANG_LIMIT, ROOT, Cluster, prepared, run
 from django.core.exceptions import ImproperlyConfigured
 from django.db.backends.sqlite3 import _functions
 
@@ -24,22 +26,36 @@ DATE_PARTS = ["year", "quarter", "month", "week", "day"]
 TIME_PARTS = ["hour", "minute", "second"]
 
 
+def site_variables(hosts: str, database: str) -> dict[str, str]:
+    return os.environ | {
+        "DJANGO_SETTINGS_MODULE": "django_site.settings",
+        "PYTHONPATH": str(ROOT / "clients/python"),
+        "SITE_HOST": hosts,
+        "SITE_DATABASE": database,
+    }
+
+
 @pytest.mark.parametrize("environment", ["python", pytest.param("python-latest", marks=pytest.mark.long)])
 def test_the_test_runner_creates_copies_and_drops_its_databases(node: Cluster, environment: str) -> None:
     # The first host is down, and an earlier run has left its database behind.
     node.create_database("test_site")
-    variables = os.environ | {
-        "DJANGO_SETTINGS_MODULE": "django_site.settings",
-        "PYTHONPATH": str(ROOT / "clients/python"),
-        "SITE_HOST": f"{node.reserve_address()},{node.hosts[0]}",
-        "SITE_DATABASE": "site",
-    }
+    variables = site_variables(f"{node.reserve_address()},{node.hosts[0]}", "site")
     command = "-m", "django", "test", "django_site", "--parallel", "2", "--noinput"
 
     output = run(prepared(environment) / "env/bin/python", *command, cwd=Path(__file__).parent, env=variables)
 
-    assert "Found 7 test(s)" in output
+    assert "Found 8 test(s)" in output
     assert "test_site" not in node.command("database", "list", "-c", node.hosts[0])
+
+
+def test_the_test_runner_refuses_the_real_database(db: graft.Connection, node: Cluster, database: str) -> None:
+    variables = site_variables(node.hosts[0], database) | {"SITE_TEST_DATABASE": database.upper()}
+    command = sys.executable, "-m", "django", "test", "django_site", "--noinput"
+
+    result = subprocess.run(command, cwd=Path(__file__).parent, env=variables, capture_output=True, timeout=HANG_LIMIT)
+
+    assert b"The tests would destroy the database" in result.stderr
+    assert db.execute("SELECT count(*) FROM t").fetchone() == (0,)
 
 
 def test_dbshell_passes_credentials_only_in_the_environment() -> None:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from itertools import chain, islice
 from typing import Any
 
+from django.db import Error
 from django.db.backends.sqlite3 import base as sqlite
 from django.utils.asyncio import async_unsafe
 
@@ -56,6 +58,29 @@ class DatabaseWrapper(sqlite.DatabaseWrapper):
 
     def is_in_memory_db(self) -> bool:
         return False
+
+    def _savepoint_rollback(self, sid: str) -> None:
+        with self._defer_transaction_loss():
+            super()._savepoint_rollback(sid)
+
+    def _savepoint_commit(self, sid: str) -> None:
+        with self._defer_transaction_loss():
+            super()._savepoint_commit(sid)
+
+    @contextmanager
+    def _defer_transaction_loss(self) -> Iterator[None]:
+        """Leaves the report of a lost transaction to the next statement, or to the commit of the outermost block.
+
+        If an inner `atomic` block fails to roll back its savepoint, Django discards the error. The outermost block
+        would then roll back without an exception.
+        """
+        try:
+            yield
+        except Error:
+            if self.closed_in_transaction or not (self.in_atomic_block and self.commit_on_exit):
+                raise
+            if not self.connection._check().has_failed:
+                raise
 
 
 class _Cursor(graft.Cursor):

@@ -8,7 +8,8 @@ from contextlib import closing
 from http import HTTPStatus
 from urllib.parse import urlencode
 
-from django.db import OperationalError
+from django.core.exceptions import ImproperlyConfigured
+from django.db import OperationalError, connections
 from django.db.backends.base.creation import BaseDatabaseCreation
 
 from . import _settings
@@ -35,6 +36,7 @@ class DatabaseCreation(BaseDatabaseCreation):
 
     def _create(self, fields: dict[str, str], *, autoclobber: bool, keepdb: bool) -> None:
         name = fields["name"]
+        self._refuse_real_database(name)
         existing = json.loads(self._request("GET", {}, None))["databases"]
         if any(each["name"].lower() == name.lower() for each in existing):
             if keepdb:
@@ -45,6 +47,17 @@ class DatabaseCreation(BaseDatabaseCreation):
                 sys.exit(1)
             self._destroy_test_db(name, 0)
         self._request("POST", {}, json.dumps(fields | {"request_id": str(uuid.uuid4())}))
+
+    def _refuse_real_database(self, name: str) -> None:
+        """The test runner drops or empties its database. The cluster ignores the letter case of names."""
+        own = self.connection.settings_dict
+        for alias, other in connections.settings.items():
+            is_same_cluster = all(other[key] == own[key] for key in ("ENGINE", "HOST", "PORT"))
+            if is_same_cluster and str(other["NAME"]).lower() == name.lower():
+                raise ImproperlyConfigured(
+                    f"The tests would destroy the database '{other['NAME']}', which is the NAME of '{alias}' in "
+                    f"settings.DATABASES. Set TEST['NAME'] of '{self.connection.alias}' to another name."
+                )
 
     def _request(self, method: str, query: dict[str, str], body: str | None) -> bytes:
         """Tries each host in turn. Every request is safe to repeat."""

@@ -70,6 +70,18 @@ class CommitTests(TransactionTestCase):
 
         self.assertFalse(Sale.objects.exists())
 
+    def test_a_transaction_that_is_lost_in_an_inner_block_fails_the_outer_block(self) -> None:
+        def write() -> None:
+            Shop.objects.create()
+            with self.assertRaises(OperationalError), transaction.atomic():
+                connection.connection._check().abort("a failover")
+                Shop.objects.create()
+
+        with self.assertRaisesMessage(OperationalError, "a failover"):
+            transaction.atomic(write)()
+
+        self.assertFalse(Shop.objects.exists())
+
     def test_a_regular_expression_works_only_in_a_query(self) -> None:
         Shop.objects.create(name="Corner")
         shops = Shop.objects.filter(name__iregex="^c")
