@@ -22,6 +22,9 @@ _Cursor = TypeVar("_Cursor", bound="Cursor")
 _NO_ROWS: Iterator[tuple[Value, ...]] = iter(())
 _RECURSION = "Recursive use of cursors not allowed."
 
+# One column with a name of 19 bytes, and two empty attributes.
+_LAST_ROWID_COLUMNS = b"\x01\x13last_insert_rowid()\0\0"
+
 
 class Cursor:
     """Runs statements and returns their rows, like `sqlite3.Cursor`.
@@ -146,6 +149,12 @@ class Cursor:
             finally:
                 self._is_busy = False
         return row if self.row_factory is None else reader.create(self.row_factory, self, row)
+
+    def _fetch_last_rowid(self) -> Any:
+        """Returns the row of `SELECT last_insert_rowid()`, without a request that could fail after the write."""
+        self._open_result(_LAST_ROWID_COLUMNS, None)
+        self._rows = iter([(self._check().last_rowid,)])
+        return self.fetchone()
 
     def _executemany_returning(self, sql: str, parameters: Iterable[Any]) -> None:
         """Like `executemany`, but keeps the rows of RETURNING, in the order of the items. `sqlite3` discards them."""

@@ -153,8 +153,22 @@ class Executor:
         return bool(self._stream.transaction)
 
     @property
+    def has_failed(self) -> bool:
+        """Whether all statements and commits fail until a rollback."""
+        return self._stream.failure is not None
+
+    @property
+    def has_uncommitted_transaction(self) -> bool:
+        """Whether a transaction is open or lost, and is known not to have been committed."""
+        return self._stream.in_transaction and not self._stream.has_unknown_commit
+
+    @property
     def commits(self) -> int:
         return self._stream.commits
+
+    @property
+    def transaction_commits(self) -> int:
+        return self._stream.transaction_commits
 
     @property
     def last_rowid(self) -> int:

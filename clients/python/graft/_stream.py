@@ -109,6 +109,8 @@ class Stream:
         self.last_rowid = 0
         self.commits = 0
         """The number of requests that are known to have committed."""
+        self.transaction_commits = 0
+        """The number of requests that have committed, or may have committed, the work of earlier requests."""
         self.functions = Functions()
         self.database: Hashable = None
         """Identifies the connections that can use each other's sessions."""
@@ -182,6 +184,7 @@ class Stream:
             self.last_rowid = response.last_rowid
             if request.key and not self.transaction:
                 self.commits += 1
+                self.transaction_commits += request.was_open
             self.request = None
         elif action != NEW_KEY:
             if action == RESTART_TRANSACTION and request.key and not response.session:
@@ -248,6 +251,7 @@ class Stream:
                 message = "the call didn't run, because the last commit has an unknown outcome; resolve() it first"
                 self._fail(sqlite3.ProgrammingError(f"{message}, or call rollback()"))
                 self._unknown_commit = request.key
+                self.transaction_commits += 1
         elif request.was_open or self.transaction:
             self._fail(transaction_lost(reason))
         self.request = None

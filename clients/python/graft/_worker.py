@@ -25,18 +25,36 @@ class Call:
     _is_canceled = False
     _commits = 0
     _left_transaction_open = False
+    # Whether another call may have committed this call's transaction.
+    _is_overtaken = False
 
     def __init__(
-        self, function: Callable[[], object], executor: Executor | None = None, *, is_interruptible: bool = False
+        self,
+        function: Callable[[], object],
+        executor: Executor | None = None,
+        *,
+        is_interruptible: bool = False,
+        is_commit: bool = False,
     ) -> None:
         """A call that is canceled at any point ends the transaction of `executor`, if one is given."""
         self.is_interruptible = is_interruptible
         self._function = function
         self._executor = executor
+        self._is_commit = is_commit
+        self._seen_commits = executor.transaction_commits if executor else 0
+
+    @property
+    def needs_clean_up(self) -> bool:
+        """Whether the call was canceled, and the transaction that it left open hasn't been aborted yet."""
+        return self._is_canceled and self._left_transaction_open and self._executor is not None
 
     def run(self) -> None:
         executor = self._executor
         commits = executor.commits if executor else 0
+        if self._is_commit and executor and not executor.has_uncommitted_transaction:
+            # Any earlier commit may have stored the writes that this one was meant for.
+            self._seen_commits = 0
+        self._check_for_other_commits()
         try:
             if self.is_interrupted:
                 raise Interrupted
@@ -45,6 +63,7 @@ class Call:
             self.error = error
         if executor:
             self._commits = executor.commits - commits
+            self._seen_commits = executor.transaction_commits
             self._left_transaction_open = executor.has_begun
         # The function may refer to a canceled call, and so to its result.
         self._function, self.is_finished = bool, True
@@ -54,7 +73,8 @@ class Call:
 
     def clean_up(self) -> None:
         """Ends the transaction if the call was canceled. The task doesn't know whether its statement has run."""
-        if self._is_canceled and self._left_transaction_open and self._executor:
+        if self.needs_clean_up and self._executor:
+            self._check_for_other_commits()
             executor, self._executor = self._executor, None
             executor.abort("one of its calls was canceled")
 
@@ -71,6 +91,14 @@ class Call:
 
     def find_outcome(self) -> bool | UnknownOutcomeError:
         """Returns whether the finished call has committed, or the error with which the cluster can be asked."""
+        # Closing the connection prevents the clean-up.
+        if self.needs_clean_up:
+            self._check_for_other_commits()
+        if self._is_overtaken:
+            raise sqlite3.ProgrammingError(
+                "the outcome can't be resolved, because another call may have committed the transaction; "
+                "check the data before you retry, and give each task its own connection"
+            )
         error = self.error.__cause__ if isinstance(self.error, Interrupted) else self.error
         if isinstance(error, UnknownOutcomeError):
             return error
@@ -82,13 +110,23 @@ class Call:
             raise with_code(partial, ERROR)
         return self._commits > 0
 
+    def _check_for_other_commits(self) -> None:
+        if self._executor and self._executor.transaction_commits != self._seen_commits:
+            self._is_overtaken = True
+
 
 class CanceledCallError(Exception):
     """The `__cause__` of the `CancelledError` of a call."""
 
-    def __init__(self, call: Call) -> None:
+    def __init__(self, call: Call, clean_up: Call) -> None:
         super().__init__("a canceled write or commit may have been applied; Connection.resolve() finds out")
         self.call = call
+        self._clean_up = clean_up
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether the call has finished, and no other call can still commit its work."""
+        return self.call.is_finished and (self._clean_up.is_finished or not self.call.needs_clean_up)
 
 
 class Worker:
@@ -97,8 +135,12 @@ class Worker:
     _clean_up: Call | None
 
     def __init__(self) -> None:
-        self.is_stopped = False
+        self._last: Call | None = None
         self._start()
+
+    @property
+    def is_stopped(self) -> bool:
+        return self._last is not None
 
     @property
     def is_idle(self) -> bool:
@@ -117,10 +159,10 @@ class Worker:
         except asyncio.CancelledError as error:
             call.cancel()
             # The thread may have finished the call just before the cancellation.
-            if not self.is_stopped:
-                self._clean_up = Call(call.clean_up)
-                self.submit(self._clean_up)
-            raise error from CanceledCallError(call)
+            if (clean_up := self._last) is None:
+                clean_up = self._clean_up = Call(call.clean_up)
+                self.submit(clean_up)
+            raise error from CanceledCallError(call, clean_up)
         return call.take_result()
 
     def submit(self, call: Call) -> None:
@@ -141,7 +183,7 @@ class Worker:
         """Ends the thread after the submitted calls and `last`, whose future it returns. Safe in a finalizer."""
         if self.is_stopped:
             return None
-        self.is_stopped = True
+        self._last = last
         if self._process == os.getpid():
             # No loop may be running.
             with suppress(RuntimeError):

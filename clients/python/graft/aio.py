@@ -181,14 +181,13 @@ class Connection:
         """Runs a statement, and returns a row with `last_insert_rowid()`."""
 
         def insert(cursor: graft.Cursor) -> Any:
-            cursor.execute(sql, () if parameters is None else parameters)
-            return cursor.execute("SELECT last_insert_rowid()").fetchone()
+            return cursor.execute(sql, () if parameters is None else parameters)._fetch_last_rowid()
 
         return _Result(self._run(partial(insert, self._sync.cursor())))
 
     async def commit(self) -> None:
         """Commits the transaction exactly once, also across a failover."""
-        await self._run(self._sync.commit)
+        await self._run(self._sync.commit, is_commit=True)
 
     async def rollback(self) -> None:
         """Rolls back the transaction, even if the task is canceled meanwhile."""
@@ -200,10 +199,13 @@ class Connection:
         `error` is the call's `CancelledError` or `UnknownOutcomeError`, or an exception that one of them has caused,
         such as the `TimeoutError` of `asyncio.wait_for`. Any connection to the same database can resolve it. If a
         script or an `executemany` has committed only some of its work, raises the error that says so.
+
+        Raises `ProgrammingError` if another call may have committed the transaction in this one's place. The result
+        doesn't cover statements that another task had committed before the call was made.
         """
         outcome: bool | UnknownOutcomeError
         if isinstance(cause := _find_cause(error), CanceledCallError):
-            while not cause.call.is_finished:
+            while not cause.is_settled:
                 await asyncio.sleep(0.005)
             outcome = cause.call.find_outcome()
         else:
@@ -256,9 +258,10 @@ class Connection:
     async def _open_cursor(self, method: Callable[..., Coroutine[Any, Any, Cursor]], *arguments: Any) -> Cursor:
         return await method(Cursor(self, self._sync.cursor()), *arguments)
 
-    async def _run(self, function: Callable[[], _Value]) -> _Value:
+    async def _run(self, function: Callable[[], _Value], *, is_commit: bool = False) -> _Value:
         """Runs a function on the thread. A cancellation interrupts it, and ends the transaction."""
-        result: _Value = await self._started.run(Call(function, self._sync._check(), is_interruptible=True))
+        call = Call(function, self._sync._check(), is_interruptible=True, is_commit=is_commit)
+        result: _Value = await self._started.run(call)
         return result
 
     async def _run_to_end(self, function: Callable[[], _Value]) -> _Value:

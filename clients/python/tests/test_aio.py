@@ -172,6 +172,51 @@ async def test_a_canceled_call_that_never_began_prevents_a_queued_commit(db: gra
     assert count(db) == 0
 
 
+@pytest.mark.parametrize("order", ["queued", "lost response", "earlier", "later"])
+@in_loop
+async def test_resolve_refuses_if_another_task_has_committed_the_transaction(
+    db: graft.Connection, proxy: Proxy, proxied_url: str, order: str
+) -> None:
+    async with aio.connect(proxied_url) as connection:
+
+        async def cancel_late(call: Awaitable[object]) -> BaseException:
+            return await cancel(call, lambda: connection._started.is_idle, blocks_loop=True)
+
+        await connection.execute(INSERT)
+        if order == "queued":
+            may_continue = threading.Event()
+            rows = iter(lambda: None if may_continue.wait(HANG_LIMIT) else (), None)
+            others = asyncio.gather(connection.executemany(INSERT, rows), connection.commit())
+            error = await cancel(connection.commit(), lambda: True)
+            may_continue.set()
+            await others
+        elif order == "lost response":
+            await cancel_at(connection.commit(), proxy, "COMMIT", Fault.DROP_RESPONSE)
+            error = await cancel_late(connection.commit())
+        elif order == "earlier":
+            await connection.commit()
+            error = await cancel_late(connection.commit())
+        else:
+            write, commit = map(asyncio.ensure_future, [connection.execute("UPDATE t SET n = 2"), connection.commit()])
+            error = await cancel_late(write)
+            await commit
+
+        with pytest.raises(sqlite3.ProgrammingError, match="another call may have committed"):
+            await connection.resolve(error)
+    assert count(db) == 1
+
+
+@in_loop
+async def test_execute_insert_needs_no_request_after_its_write(proxy: Proxy, proxied_url: str) -> None:
+    async with aio.connect(proxied_url, isolation_level=None) as connection:
+        connection.row_factory = aio.Row
+
+        row = await connection.execute_insert("INSERT INTO t(id) VALUES (7) RETURNING n, n")
+
+        assert dict(row) == {"last_insert_rowid()": 7}
+        assert proxy.requests[-1].text.startswith("EXECUTE INSERT")
+
+
 @in_loop
 async def test_the_retries_of_an_unavailable_cluster_can_be_interrupted(proxy: Proxy, proxied_url: str) -> None:
     async with aio.connect(proxied_url, failover_timeout=2 * HANG_LIMIT) as connection:
