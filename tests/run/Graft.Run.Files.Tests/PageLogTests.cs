@@ -292,6 +292,32 @@ public sealed class PageLogTests
         );
     }
 
+    [Fact]
+    public void The_rejection_of_the_first_file_for_lack_of_space_has_no_advice_for_programmers() =>
+        Play(
+            static async (world, log, _) =>
+            {
+                world.Configure = static (_, options) =>
+                    (options.SegmentBytes, options.CommandBytesMax) = (128 << 10, 30_000);
+                world.ChangeSeams = static (_, seams) =>
+                    seams with
+                    {
+                        MeasureDisk = static () => new DiskCapacity(1 << 20, 3 << 20),
+                    };
+                await world.StartAsync("a");
+                await log("a").SwitchAsync(default);
+                PageRun run = await log("a").BeginRunAsync(world.Nodes["a"].Group().Leadership);
+                var batch = new TreeBatch(1 << 20);
+                Assert.True(batch.TryAddWrite(run.NextUpload(), 0, new byte[400 << 10]));
+
+                BatchOutcome outcome = await run.SendAsync(batch);
+
+                Assert.True(outcome.IsDiskFull, outcome.Reason);
+                Assert.Contains("would grow to", outcome.Reason, StringComparison.Ordinal);
+                Assert.DoesNotContain("IDeletionClassifier", outcome.Reason, StringComparison.Ordinal);
+            }
+        );
+
     private static void Play(Func<MemoryCluster, Func<string, PageLog>, string, Task> story)
     {
         string root = Directory.CreateTempSubdirectory("graft-pages-").FullName;

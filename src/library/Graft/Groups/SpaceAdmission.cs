@@ -229,7 +229,9 @@ internal sealed class SpaceAdmission(
             : $"it needs {DiskUsage.Format(need.Bytes)} of disk space, and {disk} has only "
                 + $"{DiskUsage.Format(report.AvailableFor(need))} available. Free disk space, or make the changes in "
                 + "smaller portions. Deleting data also needs space.";
-        if (isTooLarge && IsOpaque(command))
+
+        // A built-in state machine also has a size of zero while it is empty, but its user can't change its code.
+        if (isTooLarge && IsOpaque(command) && applier.OnDisk is not { KnowsGrowth: true })
         {
             reason +=
                 $" Commands of up to {OpaqueDeletionBytesMax} bytes are still accepted. To accept longer "
