@@ -17,13 +17,23 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
     private readonly TreeBatch _batch = run.NewBatch();
     private readonly TreeBatch _trial = run.NewBatch();
 
+    // The number of bytes that have been added to each of those uploads.
+    private Dictionary<ulong, long> _uploadBytes = [];
+
     // The path of each operation in the batch, for messages.
     private List<TreePath> _paths = [];
     private bool _changesTree;
     private long _bytesInFlight;
 
+    // The number of bytes of file contents in the batch.
+    private long _batchBytes;
+    private long _storedBytes;
+
     /// <summary>The number of bytes of file contents that have been added.</summary>
     internal long StagedBytes { get; private set; }
+
+    /// <summary>The number of bytes that the cluster has accepted for unpublished uploads. Thread-safe.</summary>
+    internal long StoredBytes => Volatile.Read(ref _storedBytes);
 
     /// <summary>Whether blocks wait in memory, so that a paused application doesn't wait for the network.</summary>
     internal bool IsBuffering { get; set; }
@@ -55,6 +65,8 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
             }
 
             _paths.Add(path);
+            _batchBytes += length;
+            _uploadBytes[upload] = _uploadBytes.GetValueOrDefault(upload) + length;
             (offset, bytes) = (offset + length, bytes[length..]);
         }
     }
@@ -118,8 +130,7 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
         _changesTree = true;
         await SendAsync(commit);
         await FlushAsync();
-        _uploads.IntersectWith(kept);
-        _uploads.TrimExcess();
+        Retain(kept);
     }
 
     /// <summary>Frees the blocks of all uploads except the given ones.</summary>
@@ -129,7 +140,7 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
         {
             await FlushAsync();
             await ApplyAsync(_uploads.Except(kept).Select(PlanDiscard));
-            _uploads.IntersectWith(kept);
+            Retain(kept);
         }
     }
 
@@ -153,7 +164,9 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
         }
 
         _batch.Clear();
-        (_paths, _bytesInFlight, _changesTree) = ([], 0, false);
+        (_paths, _bytesInFlight, _changesTree, _batchBytes) = ([], 0, false, 0);
+        _uploadBytes.Clear();
+        Volatile.Write(ref _storedBytes, 0);
         while (_uploads.Count > 0)
         {
             TreeBatch discards = run.NewBatch();
@@ -171,6 +184,15 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
 
     private static BatchRefusedException TooLarge(TreePath path) =>
         new(path, "The operation exceeds the maximum size of a command.");
+
+    // Forgets the other uploads. No batch may be in flight.
+    private void Retain(HashSet<ulong> kept)
+    {
+        _uploads.IntersectWith(kept);
+        _uploads.TrimExcess();
+        _uploadBytes = _uploads.ToDictionary(static upload => upload, upload => _uploadBytes.GetValueOrDefault(upload));
+        Volatile.Write(ref _storedBytes, _uploadBytes.Values.Sum());
+    }
 
     private bool TryEncode(List<PlannedOperation> operations)
     {
@@ -227,12 +249,20 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
         {
             long now = time.GetTimestamp();
             _bytesInFlight += _batch.Length;
-            _inFlight.Enqueue(new(run.SendAsync(_batch, commit).AsTask(), _batch.Length, _paths, _bytesInFlight, now));
+            _inFlight.Enqueue(new(SendBatchAsync(_batchBytes, commit), _batch.Length, _paths, _bytesInFlight, now));
         }
 
         // The operations are encoded by now. A new buffer for each batch would fill the large object heap.
         _batch.Clear();
-        (_paths, _changesTree) = ([], false);
+        (_paths, _changesTree, _batchBytes) = ([], false, 0);
+    }
+
+    // Counts the bytes at once, because a later batch may be rejected before this one's outcome is received.
+    private async Task<BatchOutcome> SendBatchAsync(long contentBytes, WaitingCommit? commit)
+    {
+        BatchOutcome outcome = await run.SendAsync(_batch, commit);
+        Interlocked.Add(ref _storedBytes, outcome.Outcome == PageOutcome.Done ? contentBytes : 0);
+        return outcome;
     }
 
     private async ValueTask ReceiveAsync()

@@ -23,6 +23,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 
     // The commits that no round has admitted yet.
     private readonly List<Waiter> _waiting = [];
+
+    // The file of which a slice is being staged. It isn't in the queue meanwhile.
+    private Arrival? _staging;
     private string? _stopReason;
     private volatile string? _problem;
     private volatile bool _isRoundDue;
@@ -40,9 +43,9 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     {
         _context = context;
         _tracker = new ChangeTracker(_context);
-        _trash = new Trash(context.Tree, run, context.Trash, context.Time);
+        _trash = new Trash(context.Tree, run, context.Trash, context.Time) { CountUnstagedBytes = CountUnstagedBytes };
         _round = new SyncRound(_context, _tracker, run, _trash);
-        run.FreeSpace = _trash.FreeSpaceAsync;
+        run.FreeSpace = _trash.FreeForCommandAsync;
         _lastSweep = _lastRound = context.Time.GetTimestamp();
     }
 
@@ -85,6 +88,8 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
 
     /// <inheritdoc cref="SyncRound.SentBytes"/>
     internal long SentBytes => _round.SentBytes;
+
+    internal UnpublishedFiles Unpublished => _round.Unpublished;
 
     // Whether the last round found a database replaced. The supervisor is then about to end the run.
     private bool IsPostponed => _round.Awaited is not null;
@@ -184,7 +189,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Enqueue(
-            new Arrival(target, file, done, cancellation),
+            new Arrival(target, file, file.Stat().Size, done, cancellation),
             _context.Roots.Contains(target.Root) && !_tracker.IsIgnored(target, isDirectory: false) ? 0 : null
         );
         return done.Task;
@@ -421,6 +426,8 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             {
                 return;
             }
+
+            _staging = arrival;
         }
 
         long? next = null;
@@ -430,8 +437,23 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         }
         finally
         {
-            Enqueue(arrival, next);
+            lock (_gate)
+            {
+                _staging = null;
+                Enqueue(arrival, next);
+            }
         }
+    }
+
+    private long CountUnstagedBytes()
+    {
+        long arriving;
+        lock (_gate)
+        {
+            arriving = _arrivals.Sum(static arrival => arrival.Size) + (_staging?.Size ?? 0);
+        }
+
+        return Math.Max(0, arriving + Unpublished.MeasureGrowth() - _round.StoredBytes);
     }
 
     // Returns why replication has stopped, or null.
@@ -508,6 +530,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     private sealed record Arrival(
         TreePath Target,
         ILocalFile File,
+        long Size,
         TaskCompletionSource Done,
         CancellationToken Cancellation
     )

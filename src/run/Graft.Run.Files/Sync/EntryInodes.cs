@@ -1,11 +1,13 @@
 namespace Graft.Run.Files;
 
 /// <summary>
-/// Remembers the local inode of each entry in the tree, so that renamed files aren't sent again. Not thread-safe.
+/// Remembers the local inode of each entry in the tree, so that renamed files aren't sent again. Only
+/// <see cref="FindSource"/> may be called from another thread than that of the rounds.
 /// </summary>
 /// <remarks>Inode numbers are reused, so a match alone never proves that the contents are equal.</remarks>
 internal sealed class EntryInodes(ITreeReader tree)
 {
+    private readonly Lock _gate = new();
     private readonly List<(ulong Inode, ulong Version, long CreatedNs)> _byId = [];
     private readonly Dictionary<ulong, int> _ids = [];
 
@@ -14,6 +16,7 @@ internal sealed class EntryInodes(ITreeReader tree)
 
     internal void Add(in TreeEntry entry, in LocalStatus status, bool isPatched = false)
     {
+        using Lock.Scope scope = _gate.EnterScope();
         while (_byId.Count <= entry.Id)
         {
             _byId.Add(default);
@@ -38,6 +41,15 @@ internal sealed class EntryInodes(ITreeReader tree)
         Matches(entry, status.Inode) && status.CreatedNs != 0 && status.CreatedNs == _byId[entry.Id].CreatedNs;
 
     internal TreePath? Find(ulong inode) => _ids.TryGetValue(inode, out int id) ? PathOf(id) : null;
+
+    /// <summary>Returns the path of the entry that was read from this inode, or null without birth times.</summary>
+    internal TreePath? FindSource(in LocalStatus status)
+    {
+        using Lock.Scope scope = _gate.EnterScope();
+        return Find(status.Inode) is { } path && tree.TryFind(path, out TreeEntry entry) && Matches(entry, status)
+            ? path
+            : (TreePath?)null;
+    }
 
     /// <summary>Lists the files that may have changes that nothing has reported.</summary>
     internal IEnumerable<TreePath> ListPatched() => _patched.Select(PathOf).OfType<TreePath>();

@@ -42,10 +42,16 @@ internal sealed class SyncRound
         _inodes = new EntryInodes(context.Tree);
         _files = new FileStager(context, tracker, _inodes, _sender);
         _reader = new DraftReader(context, tracker, _files, _inodes);
+        Unpublished = new UnpublishedFiles(context, tracker, _inodes);
         Scanner = new DirectoryScanner(context, tracker, _files, new ClosedFiles(_inodes, context.Time));
     }
 
     internal DirectoryScanner Scanner { get; }
+
+    internal UnpublishedFiles Unpublished { get; }
+
+    /// <inheritdoc cref="BatchSender.StoredBytes"/>
+    internal long StoredBytes => _sender.StoredBytes;
 
     /// <summary>Whether vanished entries move to the trash. False during an import.</summary>
     internal bool KeepsDeleted { get; set; }
@@ -330,15 +336,11 @@ internal sealed class SyncRound
         return publication;
     }
 
-    // Returns the number of bytes by which the draft would exceed the tree's limit.
+    // Returns the number of bytes by which the changes would exceed the tree's limit.
     private long FindExcessBytes()
     {
         ITreeReader tree = _context.Tree;
-        long growth = _reader
-            .Draft.Top.Walk()
-            .Where(static node => node.File is not null)
-            .Sum(node => node.Status.Size - (node.Origin is { } origin ? tree.Measure(origin).Bytes : 0));
-        long excess = tree.TotalBytes + growth - _context.Limits.BytesMax;
+        long excess = tree.TotalBytes + Unpublished.MeasureGrowth() - _context.Limits.BytesMax;
 
         // The limit counts whole blocks.
         long padding = (long)(tree.EntryCount + _reader.Draft.Additions) * TreeBatch.BlockBytes;

@@ -5,7 +5,7 @@ namespace Graft.Run.Files;
 /// </summary>
 /// <remarks>
 /// Everything that the next leader needs is in the tree. Only <see cref="IsExpiryDue"/>,
-/// <see cref="KeepHeadroomAsync"/> and <see cref="FreeSpaceAsync"/> are thread-safe.
+/// <see cref="KeepHeadroomAsync"/> and <see cref="FreeForCommandAsync"/> are thread-safe.
 /// </remarks>
 /// <param name="tree">This node's replica.</param>
 /// <param name="run">The run that changes the trash.</param>
@@ -41,6 +41,15 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
 
     // The timestamp until which the run's latest deletion is recent. The trash may be off, or have expired the entry.
     private long _recentUntil = long.MinValue;
+
+    /// <summary>
+    /// Returns the number of bytes that the changed files are known to add, and that the cluster hasn't accepted yet.
+    /// </summary>
+    /// <remarks>
+    /// Files are sent in many commands, each of which lacks little space. Without this number, files that can never
+    /// fit would expire the whole trash step by step. Takes time in proportion to the number of changed files.
+    /// </remarks>
+    internal Func<long> CountUnstagedBytes { get; init; } = static () => 0;
 
     /// <summary>Whether <see cref="ExpireAsync"/> is needed.</summary>
     internal bool IsExpiryDue =>
@@ -155,7 +164,8 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     /// <remarks>
     /// A node that is short of space delays writes for snapshots, and gives up leadership. The trash therefore gets
     /// only half of the capacity that the roots left at their largest, and never the last tenth. If the roots
-    /// alone exceed the capacity, for example because another program has filled the disk, an expiry can't help.
+    /// and their pending changes alone exceed the capacity, an expiry can't help. The cause may also be another program
+    /// that has filled the disk.
     /// </remarks>
     internal async ValueTask KeepHeadroomAsync()
     {
@@ -168,9 +178,18 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
         {
             long excess =
                 tree.TotalBytes - Math.Min((_peaks.Read().Bytes + capacity) / 2, capacity - (capacity / Parts));
-            await TryExpireEarlyAsync(excess > 0 ? SelectOldest((freed, _) => freed.Bytes < excess) : [], SpaceReason);
+            bool helps = excess > 0 && tree.TotalBytes - tree.TrashSize.Bytes + CountUnstagedBytes() <= capacity;
+            await TryExpireEarlyAsync(helps ? SelectOldest((freed, _) => freed.Bytes < excess) : [], SpaceReason);
         }
     }
+
+    /// <summary>Frees the space that a rejected command lacks, if the commands that must follow can fit too.</summary>
+    /// <returns>False if nothing was deleted.</returns>
+    internal async ValueTask<bool> FreeForCommandAsync(SpaceShortage shortage) =>
+        shortage.Bytes > 0
+        && shortage.Bytes <= tree.TrashSize.Bytes
+        && shortage.Bytes + CountUnstagedBytes() - shortage.BatchBytes <= tree.TrashSize.Bytes
+        && await FreeSpaceAsync(shortage.Bytes);
 
     /// <summary>Deletes the oldest folders, until a number of bytes is freed.</summary>
     /// <returns>False if nothing was deleted, for example because the whole trash wouldn't be enough.</returns>

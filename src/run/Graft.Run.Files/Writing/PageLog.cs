@@ -16,7 +16,7 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
     internal IPageWriter Writer => writer;
 
     /// <inheritdoc cref="PageRun.FreeSpace"/>
-    internal Func<long, ValueTask<bool>>? FreeSpace { get; set; }
+    internal Func<SpaceShortage, ValueTask<bool>>? FreeSpace { get; set; }
 
     /// <summary>Begins a run, which fences off further commands from earlier runs on any node.</summary>
     /// <param name="cancellation">Canceled when this node loses leadership.</param>
@@ -69,7 +69,10 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
             if (
                 !outcome.IsDiskFull
                 || FreeSpace is not { } free
-                || (freed == _space.Count && !await _space.RequestAsync(free, outcome.ExcessBytes, cancellation))
+                || (
+                    freed == _space.Count
+                    && !await _space.RequestAsync(free, ShortageOf(outcome, command), cancellation)
+                )
             )
             {
                 return outcome;
@@ -105,6 +108,9 @@ internal sealed class PageLog(IPageWriter writer, TimeProvider time)
 
         return outcome;
     }
+
+    private static SpaceShortage ShortageOf(in BatchOutcome rejected, ReadOnlyMemory<byte> command) =>
+        new(rejected.ExcessBytes, TreeBatchReader.IsBatch(command.Span) ? TreeBatchReader.LengthOf(command.Span) : 0);
 
     // Returns null if the command is not in the log.
     private static async Task<BatchOutcome?> ReadSecondAsync(Task<WriteResult> written)

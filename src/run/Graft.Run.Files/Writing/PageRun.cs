@@ -21,10 +21,10 @@ internal sealed class PageRun
     internal ulong Number { get; }
 
     /// <summary>
-    /// Called from any thread when a command is rejected for a lack of disk space, with the number of bytes to free.
-    /// Returns true if it has freed them, and the command is then sent again (<see cref="SpaceRequests"/>).
+    /// Called from any thread when a command is rejected for a lack of disk space. Returns true if it has freed the
+    /// space, and the command is then sent again (<see cref="SpaceRequests"/>).
     /// </summary>
-    internal Func<long, ValueTask<bool>>? FreeSpace
+    internal Func<SpaceShortage, ValueTask<bool>>? FreeSpace
     {
         get => _log.FreeSpace;
         set => _log.FreeSpace = value;

@@ -34,12 +34,12 @@ internal sealed class SpaceRequests(TimeProvider time)
 
     /// <summary>Frees space, or waits briefly for the effect of an earlier request.</summary>
     /// <param name="free">The value of <see cref="PageRun.FreeSpace"/>.</param>
-    /// <param name="bytes">The number of bytes that the rejected command lacks.</param>
+    /// <param name="shortage">The space that the rejected command lacks.</param>
     /// <param name="cancellation">Prevents another attempt after the wait.</param>
     /// <returns>Whether to send the command again.</returns>
     internal async ValueTask<bool> RequestAsync(
-        Func<long, ValueTask<bool>> free,
-        long bytes,
+        Func<SpaceShortage, ValueTask<bool>> free,
+        SpaceShortage shortage,
         CancellationToken cancellation
     )
     {
@@ -66,7 +66,7 @@ internal sealed class SpaceRequests(TimeProvider time)
         bool isFreed = false;
         try
         {
-            isFreed = await free(bytes);
+            isFreed = await free(shortage);
             return isFreed;
         }
         finally

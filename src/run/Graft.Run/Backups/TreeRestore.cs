@@ -161,7 +161,7 @@ internal sealed class TreeRestore(PageRun run, PageStateMachine machine, Cancell
     private async Task MakeRoomAsync(IReadOnlyDictionary<TreePath, TreeEntryKind> kinds)
     {
         var trash = new Trash(Tree, run, TrashPolicy, TimeProvider.System);
-        run.FreeSpace = trash.FreeSpaceAsync;
+        run.FreeSpace = trash.FreeForCommandAsync;
         int replaced = kinds.Keys.Where(static path => path.IsRoot).Sum(root => Tree.Measure(root).Entries);
         await trash.FreeEntriesAsync((long)Tree.EntryCount - replaced + kinds.Count - Limits.EntriesMax);
         await trash.FreeDatabasesAsync(

@@ -6,6 +6,11 @@ namespace Graft.Run.Files.Tests.Simulated;
 // The bounds of the trash, and deletions on a full cluster.
 public sealed partial class DirectorySyncTests
 {
+    private const int Unit = 4 * TreeBatch.BlockBytes;
+
+    // The size of the unpublished blocks that RejectAbove has accepted.
+    private long _stagedBytes;
+
     [Fact]
     public async Task Each_deletion_expires_by_its_own_age()
     {
@@ -153,9 +158,14 @@ public sealed partial class DirectorySyncTests
     }
 
     [Theory]
-    [InlineData(40, "r/b")]
-    [InlineData(150, "r/a r/b")]
-    public async Task The_trash_gives_way_at_the_limit_on_bytes_only_to_a_file_that_then_fits(int blocks, string kept)
+    [InlineData(1, 40, "r/b")]
+    [InlineData(1, 150, "r/a r/b")]
+    [InlineData(30, 5, "r/a r/b")]
+    public async Task The_trash_gives_way_at_the_limit_on_bytes_only_to_files_that_then_fit(
+        int count,
+        int blocks,
+        string kept
+    )
     {
         var limits = new TreeLimits { BytesMax = 100 * TreeBatch.BlockBytes };
         await _log.DisposeAsync();
@@ -167,15 +177,125 @@ public sealed partial class DirectorySyncTests
         await CommitAsync();
         await DeleteSlowlyAsync(files);
 
-        WriteBlocks("new", blocks);
+        for (int i = 0; i < count; i++)
+        {
+            WriteBlocks($"new{i}", blocks);
+        }
+
         await TryCommitAsync();
         await TryCommitAsync();
 
         Assert.Equal(kept, string.Join(' ', ListTrash()));
-        Assert.Equal(blocks < 100 ? "r/new" : "", string.Join(' ', ListTree()));
+        Assert.Equal(count * blocks < 100 ? "r/new0" : "", string.Join(' ', ListTree()));
 
         ModelInode WriteBlocks(string name, int count) =>
             Write(_files.Root, [.. Enumerable.Repeat((byte)1, count * TreeBatch.BlockBytes)], name);
+    }
+
+    [Theory]
+    // The disk has room for 4 units, and the trash has 10.
+    [InlineData(1, 8, 6)]
+    [InlineData(1, 14, 0)]
+    [InlineData(1, 15, 10)]
+    [InlineData(14, 1, 0)]
+    [InlineData(15, 1, 10)]
+    public async Task Rejected_batches_expire_the_trash_only_for_files_that_then_fit(int count, int units, int kept)
+    {
+        await FillTrashAsync();
+        RejectAbove(14 * Unit);
+
+        ModelInode directory = AddDirectory("new");
+        for (int i = 0; i < count; i++)
+        {
+            WriteUnits(directory, units, $"{i}");
+        }
+
+        await TryCommitAsync();
+        string? failure = await TryCommitAsync();
+
+        Assert.Equal(count * units <= 14, failure is null);
+        Assert.Equal(kept, ListTrash().Length);
+    }
+
+    [Theory]
+    [InlineData(14, 0)]
+    [InlineData(15, 10)]
+    public async Task A_file_that_is_staged_before_it_arrives_expires_the_trash_only_if_it_then_fits(
+        int units,
+        int kept
+    )
+    {
+        await FillTrashAsync();
+        RejectAbove(14 * Unit);
+        ModelInode video = WriteUnits(AddDirectory("cache"), units, "video");
+        using ILocalFile file = _files.Open(video);
+
+        Task staging = _sync.StageAsync(TreePath.Of("r/video"), file, CancellationToken.None);
+        while (!staging.IsCompleted)
+        {
+            await _sync.WorkAsync(CancellationToken.None);
+        }
+
+        _files.Rename(video, _files.Root, "video");
+        string? failure = await TryCommitAsync();
+
+        Assert.Equal((units == 14, kept), (failure is null, ListTrash().Length));
+    }
+
+    [Fact]
+    public async Task Renamed_patched_and_excluded_files_do_not_keep_the_trash_from_giving_way()
+    {
+        ModelInode album = AddDirectory("album");
+        WriteUnits(album, 20, "moved");
+        (ModelInode log, ModelInode image) = (WriteUnits(_files.Root, 20, "log"), WriteUnits(_files.Root, 20, "image"));
+        await FillTrashAsync();
+        RejectAbove(Tree.TotalBytes);
+
+        _files.Rename(album, _files.Root, "photos");
+        _files.Write(log, [.. log.Data, 1]);
+        _files.Rename(log, _files.Root, "log.1");
+        _files.Write(image, [2, .. image.Data[1..]]);
+        WriteUnits(AddDirectory("cache"), 20, "excluded");
+        WriteUnits(_files.Root, 4, "new");
+        await CommitAsync();
+
+        Assert.Equal(5, ListTrash().Length);
+    }
+
+    [Theory]
+    [InlineData(10, 1, 3)]
+    [InlineData(40, 10, 10)]
+    public async Task The_trash_makes_headroom_during_a_round_only_for_a_file_that_fits(
+        int units,
+        int keptMin,
+        int keptMax
+    )
+    {
+        // Staged blocks take disk space before they count as data, which lowers the capacity.
+        await BeginRunAsync(
+            _context with
+            {
+                Trash = _context.Trash with { FindCapacity = () => (12 * Unit) - _stagedBytes },
+            }
+        );
+        await FillTrashAsync();
+        RejectAbove(22 * Unit);
+        bool isExpiring = false;
+        _log.Applied = () =>
+        {
+            if (!isExpiring && _stagedBytes > 0)
+            {
+                isExpiring = true;
+                Assert.True(_sync.KeepHeadroomAsync().AsTask().IsCompletedSuccessfully);
+                isExpiring = false;
+            }
+        };
+
+        WriteUnits(_files.Root, units, "new");
+        string? failure = await TryCommitAsync();
+
+        Assert.Equal(units == 10, failure is null);
+        Assert.InRange(ListTrash().Length, keptMin, keptMax);
     }
 
     [Fact]
@@ -324,6 +444,37 @@ public sealed partial class DirectorySyncTests
 
         Assert.Equal(["r/file", "r/36.db", "r/37.db", "r/38.db", "r/39.db"], ListTrash());
     }
+
+    private ModelInode WriteUnits(ModelInode directory, int units, string name) =>
+        Write(directory, [.. Enumerable.Repeat((byte)1, units * Unit)], name);
+
+    // Gives the trash ten folders of one unit each.
+    private async Task FillTrashAsync()
+    {
+        ModelInode[] files = [.. Enumerable.Range(0, 10).Select(n => WriteUnits(_files.Root, 1, $"{n}"))];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files);
+    }
+
+    // Rejects each batch with which the tree and the staged blocks would exceed a size.
+    private void RejectAbove(long bytes) =>
+        _log.Applying = command =>
+        {
+            (long written, bool endsUploads) = (0, false);
+            var reader = new TreeBatchReader();
+            for (bool isBatch = reader.TryBegin(command); isBatch && !reader.IsAtEnd; )
+            {
+                TreeOperation operation = reader.TryRead()!.Value;
+                written += operation.Kind == TreeOperationKind.Write ? operation.Bytes.Length : 0;
+                endsUploads |= operation is { Kind: not TreeOperationKind.Write, Upload: not 0 };
+            }
+
+            long excess = Tree.TotalBytes + _stagedBytes + written - bytes;
+            _stagedBytes =
+                written > 0 && excess > 0 ? throw CreateDiskFullError(excess)
+                : endsUploads ? 0
+                : _stagedBytes + written;
+        };
 
     // Lists the former paths of the deleted files, oldest first.
     private string[] ListTrash() =>
