@@ -125,6 +125,11 @@ internal sealed class ExecRouter(
                     RunCommands.Reply(caller, ExecOutcome.Elsewhere, leader);
                     return;
                 case ExecRoute.Maintenance:
+                    if (situation.IsDiskFull)
+                    {
+                        host.Runner.CheckAsideSpace();
+                    }
+
                     await host.RunCommandAsync(caller, RefuseIfPrecededAsync, cancellation);
                     return;
                 case ExecRoute.Refuse:

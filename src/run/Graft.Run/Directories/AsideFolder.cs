@@ -100,6 +100,27 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
         }
     }
 
+    /// <summary>Checks that the folder has the space for those of the files that must be copied into it.</summary>
+    /// <exception cref="IOException">The files can't be moved aside.</exception>
+    internal void CheckSpace(LinuxLocalTree source, IEnumerable<UnpublishedFile> files)
+    {
+        using Lock.Scope scope = _gate.EnterScope();
+        using LinuxLocalTree folder = Open();
+        long needed = files
+            .GroupBy(static file => file.Path.Parent)
+            .Where(directory => IsOnOtherMount(source, directory.Key, folder))
+            .Sum(static directory => directory.Sum(static file => file.Size));
+        long free = Storage.DiskCapacity.Of(_path).FreeBytes;
+        if (needed > free)
+        {
+            throw new IOException(
+                "The application wasn't stopped, because it couldn't start again: its unreplicated files need "
+                    + $"{Words.Bytes(needed)} in {_path}, and that file system has only {Words.Bytes(free)} free. "
+                    + "Free space there, or move the largest new files out of the replicated directories."
+            );
+        }
+    }
+
     /// <summary>Prunes the unconfirmed copies after a pass of the mirror, if there may be new ones.</summary>
     internal void EndPass()
     {
@@ -229,6 +250,11 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
         $"The replicated directory {root} was replaced from outside, so the replacement was moved to {aside}. The "
         + $"application uses the cluster's files. To adopt the replacement, run: graft restore '{aside}' --files "
         + $"'{root}'. Delete that directory when you no longer need it.";
+
+    // Linux never renames ".", but compares the mounts first (do_renameat2 in fs/namei.c). Device numbers wouldn't
+    // reveal a bind mount, across which a rename fails too.
+    private static bool IsOnOtherMount(LinuxLocalTree source, TreePath directory, LinuxLocalTree folder) =>
+        !source.TryRename(directory.Child("."u8), folder, TreePath.Of(Name)) && Linux.Error == FileCalls.OtherDevice;
 
     private static bool IsFree(LinuxLocalTree folder, TreePath path)
     {

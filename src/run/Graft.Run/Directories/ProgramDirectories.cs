@@ -197,6 +197,10 @@ internal sealed class ProgramDirectories : IDisposable
         return false;
     }
 
+    /// <summary>Checks that the files which the current run can't replicate could be moved aside after it.</summary>
+    /// <exception cref="IOException">They couldn't, and would keep the next run from starting.</exception>
+    internal void CheckAsideSpace() => _aside.CheckSpace(_local, [.. _run?.Sync.Unpublished.List() ?? []]);
+
     /// <summary>Reports on the directories for the operator.</summary>
     internal DirectoryStatus Describe()
     {

@@ -70,6 +70,9 @@ internal sealed class ProgramRunner(
     /// <summary>Runs <c>graft exec</c> commands. Null unless the application or a maintenance run is active.</summary>
     internal RunCommands? Commands => _commands;
 
+    /// <inheritdoc cref="ProgramDirectories.CheckAsideSpace"/>
+    internal void CheckAsideSpace() => directories?.CheckAsideSpace();
+
     /// <summary>Waits until no process of the previous run can still be alive on any machine.</summary>
     /// <remarks>
     /// If this leader was elected because the previous one went silent, the voters have already waited longer than any

@@ -136,6 +136,37 @@ public sealed class AsideFolderTests : IDisposable
     }
 
     [Fact]
+    public void Only_files_from_another_file_system_need_space()
+    {
+        Assert.SkipUnless(Directory.Exists("/dev/shm"), "This machine has no /dev/shm.");
+        DirectoryInfo other = Directory.CreateDirectory($"/dev/shm/{Path.GetFileName(_home)}-source");
+        try
+        {
+            using var source = new LinuxLocalTree([new ProgramRoot("data", other.FullName)], isReplicated: false);
+            other.CreateSubdirectory("videos");
+            Write("data/videos/large", "");
+            Assert.SkipWhen(
+                _tree.TryRename(TreePath.Of("data/x"), source, TreePath.Of("data/x"))
+                    || Linux.Error != FileCalls.OtherDevice,
+                "The temporary directory is in /dev/shm."
+            );
+            UnpublishedFile small = new(TreePath.Of("data/small"), 1, 1);
+            UnpublishedFile large = new(TreePath.Of("data/videos/large"), 1L << 60, 1);
+
+            _aside.CheckSpace(_tree, [small, large]);
+            _aside.CheckSpace(source, [small]);
+            IOException refusal = Assert.Throws<IOException>(() => _aside.CheckSpace(source, [small, large]));
+
+            Assert.Contains(Folder, refusal.Message, StringComparison.Ordinal);
+            Assert.Empty(Directory.GetFileSystemEntries(Folder));
+        }
+        finally
+        {
+            other.Delete(recursive: true);
+        }
+    }
+
+    [Fact]
     public void The_notice_has_the_size_of_the_copies_that_are_left()
     {
         for (int crash = 1; crash <= 3; crash++)
