@@ -230,10 +230,7 @@ internal static class HranaBatch
         }
         catch (Exception failure) when (IsKnown(failure, cancellation))
         {
-            // Report the error on BEGIN, which clients check first and pass on to the user.
-            var outcomes = new StepOutcome[steps.Count];
-            outcomes[known.Begin] = StepOutcome.Failed(HranaError.Of(failure));
-            return outcomes;
+            return known.Reject(HranaError.Of(failure));
         }
     }
 }

@@ -26,7 +26,12 @@ internal sealed class JoinedWrites(ISqlConnection connection, IReadOnlyList<Hran
     /// <returns>The outcomes of the steps that ran, or null if the next step must run alone.</returns>
     internal async ValueTask<StepOutcome[]?> TryRunAsync(List<bool?> done, CancellationToken cancellation)
     {
-        if (_hasFailed || connection.IsAutocommit || Collect(done) is not { Count: > 1 } statements)
+        if (
+            _hasFailed
+            || connection.IsAutocommit
+            || connection.IsAborted
+            || Collect(done) is not { Count: > 1 } statements
+        )
         {
             return null;
         }
@@ -44,6 +49,15 @@ internal sealed class JoinedWrites(ISqlConnection connection, IReadOnlyList<Hran
         catch (Exception failure) when (HranaBatch.IsKnown(failure, cancellation))
         {
             outcomes[0] = StepOutcome.Failed(HranaError.Of(failure));
+        }
+
+        // A limit or a timeout discards the whole request, and the node doesn't report how far it had come.
+        if (connection.IsAborted && outcomes[0].Error is { } error)
+        {
+            string note =
+                $"this statement and the next {statements.Count - 1} ran as one request, and any of them may be the "
+                + "cause; the transaction was rolled back";
+            outcomes[0] = StepOutcome.Failed(error with { Message = $"{error.Message} ({note})" });
         }
 
         int failed = Array.FindIndex(outcomes, static outcome => outcome.Error is not null);

@@ -24,9 +24,6 @@ internal sealed class KnownTransaction
 
     private KnownTransaction(IReadOnlyList<HranaStep> steps) => _steps = steps;
 
-    /// <summary>The index of the <c>BEGIN</c> step.</summary>
-    internal int Begin => _begin;
-
     /// <summary>Recognizes a batch of the form BEGIN, statements, COMMIT, conditional ROLLBACK.</summary>
     /// <returns>Null if the batch doesn't match.</returns>
     internal static KnownTransaction? Find(IReadOnlyList<HranaStep> steps)
@@ -56,13 +53,26 @@ internal sealed class KnownTransaction
             return null;
         }
 
-        var results = new SqlResult?[_statements.Count];
-        foreach (SqlResult result in answer.Results)
+        if (answer.Refusal is { } refusal)
         {
-            results[result.Item] = result;
+            return Reject(HranaError.Of(refusal));
         }
 
-        (int failed, HranaError? error) = FindFailure(answer, results);
+        var results = new SqlResult?[_statements.Count];
+        (int failed, HranaError? error) = (results.Length, null);
+        foreach (SqlResult result in answer.Results)
+        {
+            if (result is not SqlFailure own)
+            {
+                results[result.Item] = result;
+                continue;
+            }
+
+            // A deferred foreign key fails after the last statement has succeeded, and so at COMMIT.
+            bool isDeferred = own.Code == ResultCode.ConstraintForeignKey && results[own.Item] is not null;
+            (failed, error) = (isDeferred ? results.Length : own.Item, HranaError.Of(own));
+        }
+
         for (int item = _begin; item < _statements.Count; item++)
         {
             int step = item + 1;
@@ -82,17 +92,16 @@ internal sealed class KnownTransaction
         return outcomes;
     }
 
-    // A failure of the whole request is attributed to the first statement without a result, or to COMMIT if all have
-    // one.
-    private static (int Item, HranaError? Error) FindFailure(SqlAnswer answer, SqlResult?[] results)
+    /// <summary>Returns the outcome of each step after an error of the whole request.</summary>
+    /// <remarks>
+    /// No statement is known to be the cause, so the error belongs to <c>BEGIN</c>, which clients check first and pass
+    /// on without a statement's index.
+    /// </remarks>
+    internal StepOutcome[] Reject(HranaError error)
     {
-        SqlFailure? failure = answer.FirstFailure;
-        int item =
-            failure is null ? results.Length
-            : failure.Item >= 0 ? failure.Item
-            : Array.IndexOf(results, null) is >= 0 and var missing ? missing
-            : results.Length;
-        return (item, failure is null ? null : HranaError.Of(failure));
+        var outcomes = new StepOutcome[_steps.Count];
+        outcomes[_begin] = StepOutcome.Failed(error);
+        return outcomes;
     }
 
     private bool IsKnown()

@@ -12,6 +12,9 @@ internal interface ISqlConnection : IAsyncDisposable
     /// <summary>Whether no transaction is open.</summary>
     bool IsAutocommit { get; }
 
+    /// <inheritdoc cref="SqlConnection.IsAborted"/>
+    bool IsAborted { get; }
+
     /// <summary>Whether the connection has temporary objects from earlier requests.</summary>
     bool HasTemporary => false;
 
@@ -47,7 +50,9 @@ internal interface ISqlConnection : IAsyncDisposable
     /// <param name="statements">The statements, without <c>BEGIN</c> and <c>COMMIT</c>.</param>
     /// <param name="mode">The mode of <c>BEGIN</c>. A read-only transaction must contain only queries.</param>
     /// <param name="cancellation">Canceled when the client disconnects.</param>
-    /// <returns>Their results. If one is a <see cref="SqlFailure"/>, none of the statements took effect.</returns>
+    /// <returns>
+    /// Their results, or a refusal if no statement is known to be the cause. After an error, none of them took effect.
+    /// </returns>
     /// <exception cref="InvalidOperationException">A transaction is open.</exception>
     ValueTask<SqlAnswer> ExecuteAsOneAsync(
         IReadOnlyList<SqlStatement> statements,

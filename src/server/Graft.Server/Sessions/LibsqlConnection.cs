@@ -23,6 +23,8 @@ internal sealed class LibsqlConnection(
 
     public bool IsAutocommit => !_connection.IsInTransaction;
 
+    public bool IsAborted => _connection.IsAborted;
+
     public bool HasTemporary => Memory.State.HasTemporary;
 
     public bool IsClosing { get; set; }
@@ -34,9 +36,6 @@ internal sealed class LibsqlConnection(
 
     /// <summary>Accounts for the temporary objects; null for no limit.</summary>
     internal TemporaryMemoryLease? TemporaryLease { get; init; }
-
-    /// <inheritdoc cref="SqlConnection.IsAborted"/>
-    internal bool IsAborted => _connection.IsAborted;
 
     /// <inheritdoc cref="SqlConnection.HasBegunOnNode"/>
     internal bool HasBegunOnNode => _connection.HasBegunOnNode;
@@ -121,7 +120,10 @@ internal sealed class LibsqlConnection(
 
         // The statements are one transaction, so their foreign key settings end with them.
         Memory.Pragmas = (Memory.Pragmas & ~(PragmaFlags.ForeignKeysOff | PragmaFlags.DeferForeignKeys)) | keys;
-        return new SqlAnswer([.. UpToError(response.First)], response.First.Steps, null);
+        SqlAnswer answer = response.First;
+        return answer.Results.Any(static result => result is SqlFailure { Item: >= 0 }) || answer.FirstFailure is null
+            ? new SqlAnswer([.. UpToError(answer)], answer.Steps, null)
+            : new SqlAnswer([], answer.Steps, answer.FirstFailure);
     }
 
     public async IAsyncEnumerable<SqlResult> StreamAsync(

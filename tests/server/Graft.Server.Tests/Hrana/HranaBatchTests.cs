@@ -125,11 +125,11 @@ public sealed class HranaBatchTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_rejected_transaction_reports_the_error_at_its_commit()
+    public async Task A_rejected_transaction_reports_the_error_at_its_beginning()
     {
-        _connection.Refusal = new SqlFailure(SqlFailure.OfRequest, 787, "FOREIGN KEY constraint failed");
+        _connection.Refusal = new SqlFailure(SqlFailure.OfRequest, 9, "the write timed out");
 
-        Assert.Equal("ok ok SQLITE_CONSTRAINT ok", await RunAsync("BEGIN | 0:INSERT 1 | 1:COMMIT | !2:ROLLBACK"));
+        Assert.Equal("SQLITE_INTERRUPT - - -", await RunAsync("BEGIN | 0:INSERT 1 | 1:COMMIT | !2:ROLLBACK"));
     }
 
     [Fact]

@@ -82,6 +82,39 @@ public sealed class HranaHttpTests : IAsyncLifetime
         Assert.Equal(rows, (string?)count["response"]!["result"]!["rows"]![0]![0]!["value"]);
     }
 
+    /// <summary>The JavaScript client reports the first step that has an error as the statement that failed.</summary>
+    [Theory]
+    [InlineData("9223372036854775807, NULL", true, "error - - - - -", "maximum rowid")]
+    [InlineData("9223372036854775807, NULL", false, "ok error - -", "the next 2 ran as one request")]
+    [InlineData("2, 99", true, "ok ok ok ok error ok", "FOREIGN KEY")]
+    [InlineData("1, NULL", true, "ok ok error - - ok", "UNIQUE")]
+    public async Task A_batch_blames_no_statement_that_succeeded(string row, bool isWhole, string steps, string error)
+    {
+        await ExecuteAsync("CREATE TABLE t(id INTEGER PRIMARY KEY, parent REFERENCES t DEFERRABLE INITIALLY DEFERRED)");
+        string[] rows = ["1, NULL", row, "3, NULL"];
+        IEnumerable<string> chain = rows.Select(static each => $"INSERT INTO t VALUES ({each})")
+            .Concat(isWhole ? ["COMMIT"] : [])
+            .Select((sql, at) => $$"""{"condition":{"type":"ok","step":{{at}} },"stmt":{"sql":"{{sql}}"} }""");
+        const string Begin = """{"stmt":{"sql":"BEGIN IMMEDIATE"}}""";
+        const string Rollback = """
+            ,{"condition":{"type":"not","cond":{"type":"ok","step":4}},"stmt":{"sql":"ROLLBACK"}}
+            """;
+        string body = $$"""{"batch":{"steps":[{{Begin}},{{string.Join(',', chain)}}{{(isWhole ? Rollback : "")}}]} }""";
+
+        string response = await Client.PostAsync("/v1/batch", body);
+
+        JsonNode batch = JsonNode.Parse(response[response.IndexOf('{', StringComparison.Ordinal)..])!["result"]!;
+        IEnumerable<string> seen = batch["step_results"]!
+            .AsArray()
+            .Zip(batch["step_errors"]!.AsArray(), static (result, failure) => failure is not null ? "error"
+                : result is null ? "-"
+                : "ok");
+        Assert.Equal(steps, string.Join(' ', seen));
+        Assert.Contains(error, batch["step_errors"]!.ToJsonString(), StringComparison.Ordinal);
+        JsonNode count = await ExecuteAsync("SELECT count(*) FROM t");
+        Assert.Equal("0", (string?)count["response"]!["result"]!["rows"]![0]![0]!["value"]);
+    }
+
     /// <summary>libSQL's clients expect the codes of libSQL's own server, which has no extended codes.</summary>
     [Fact]
     public async Task An_error_has_the_code_of_SQLite_and_the_extended_one_beside_it()

@@ -18,6 +18,8 @@ internal sealed class ScriptedConnection : ISqlConnection
 
     internal bool IsDisposed { get; private set; }
 
+    public bool IsAborted => false;
+
     public bool IsClosing { get; set; }
 
     public bool MayClose { get; set; }
