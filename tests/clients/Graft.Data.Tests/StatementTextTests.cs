@@ -58,6 +58,28 @@ public sealed class StatementTextTests
     }
 
     [Theory]
+    [InlineData("INSERT INTO t VALUES (*, @p1) RETURNING a", true)]
+    [InlineData("INSERT INTO t SELECT *, @p1", true)]
+    [InlineData("SELECT a FROM t WHERE a IN (*, @p1)", true)]
+    [InlineData("WITH s AS (SELECT 1) SELECT (SELECT a FROM s) FROM t WHERE a IN (*, @p1)", true)]
+    [InlineData("SELECT @p1 FROM t WHERE a IN (*)", false)]
+    [InlineData("SELECT (SELECT a FROM t), a IS DISTINCT FROM @p1 FROM t WHERE a IN (*)", false)]
+    [InlineData("SELECT b FROM (SELECT a IN (*) FROM t)", false)]
+    [InlineData("DELETE FROM t WHERE a IN (*) RETURNING @p1", false)]
+    [InlineData("DELETE FROM t WHERE a IN (*, ?1)", false)]
+    public void Many_parameters_become_positional_unless_a_column_could_be_named_after_one(string sql, bool isRewritten)
+    {
+        string named = WithList(string.Join(", ", Enumerable.Range(0, 300).Select(static i => $"@p{i}")));
+        string positional = WithList(string.Join(", ", Enumerable.Repeat("?", 300)));
+
+        StatementText statement = Assert.Single(StatementText.Split(named));
+
+        Assert.Equal(isRewritten ? positional.Replace("@p1", "?2", StringComparison.Ordinal) : named, statement.Sql);
+
+        string WithList(string list) => sql.Replace("*", list, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("PRAGMA foreign_keys = ON", true)]
     [InlineData("pragma main.\"foreign_keys\"(0)", false)]
     [InlineData("PRAGMA foreign_keys='off'", false)]

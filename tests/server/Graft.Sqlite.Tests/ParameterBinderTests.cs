@@ -31,6 +31,22 @@ public sealed class ParameterBinderTests : IDisposable
     }
 
     [Theory]
+    [InlineData(":a, ?, :a, @a, $a, ?2, ?9, :b, ?1, ?")]
+    [InlineData("$a::b, $a(;'), :é, #c, ?007, @1")]
+    [InlineData("':a', 1 AS \"@b\", 2 AS [$c], 3 AS d$e, /* :f */ :g -- :h\n, x'3a', :f")]
+    public void The_names_of_many_parameters_are_those_that_SQLite_reports(string list)
+    {
+        string many = string.Join(", ", Enumerable.Range(0, 300).Select(static i => i % 2 == 0 ? "?" : $"@p{i}"));
+        using SqliteStatement statement = _connection.Prepare($"SELECT {list}, {many}, {list}; SELECT :other");
+
+        IEnumerable<string> expected = Enumerable
+            .Range(1, statement.ParameterCount)
+            .Select(position => statement.FullParameterName(position) is [not '?', .. var name] ? name : "");
+
+        Assert.Equal([.. expected, ""], Encoding.UTF8.GetString(statement.ParameterNames.Span).Split('\0'));
+    }
+
+    [Theory]
     [InlineData(0)]
     [InlineData(100)]
     public void The_first_value_of_a_name_applies_and_no_value_outlasts_its_item(int unused)

@@ -9,39 +9,64 @@ internal sealed class StatementText
 {
     private const int CachedLengthMax = 2048;
 
+    // SQLite looks up each name with a linear search, so compiling many names takes quadratic time.
+    private const int NamesMax = 256;
+
     // Applications create a command for each execution, mostly with the same few texts. The text's hash selects a slot.
     private static readonly Parsed?[] Recent = new Parsed?[512];
+
+    private readonly HashSet<string>? _sharedNames;
 
     private StatementText(ReadOnlySpan<byte> sql, string? whole)
     {
         Info = StatementInfo.Of(sql);
         var numbers = new OrderedDictionary<string, int>(StringComparer.Ordinal);
         var tokens = new SqlCursor(sql);
-        bool isReturning = false;
-        bool needsNames = whole is not null || !Info.ChangesRows;
+        bool needsNames = false;
+        bool followsDistinct = false;
+
+        // The depth of the outermost list of result columns that contains the token.
+        int? listDepth = null;
         while (tokens.Next())
         {
-            isReturning |= tokens.Is("RETURNING"u8);
-            if (tokens.Kind == SqlTokenKind.Parameter)
+            if (tokens.Is("RETURNING"u8) || (!Info.ChangesRows && tokens.Is("SELECT"u8)))
             {
-                // A returned column may be named after a parameter.
-                needsNames |= isReturning || tokens.Text[0] == '?';
+                listDepth ??= tokens.Depth;
+            }
+            else if (tokens.Depth < listDepth || (tokens.Depth == listDepth && !followsDistinct && tokens.Is("FROM"u8)))
+            {
+                listDepth = null;
+            }
+            else if (tokens.Kind == SqlTokenKind.Parameter)
+            {
+                // A result column may be named after a parameter.
+                needsNames |= listDepth is not null || tokens.Text[0] == '?';
                 numbers.TryAdd(Encoding.UTF8.GetString(tokens.Text), numbers.Count + 1);
             }
+
+            followsDistinct = tokens.Is("DISTINCT"u8);
         }
 
         Parameters = [.. numbers.Keys];
         BareNames = [.. Parameters.Select(static name => name[1..])];
         BindingOrder = [.. Enumerable.Range(0, Parameters.Count).OrderBy(index => NumberOf(Parameters[index]))];
-        MixesPrefixes = Parameters.Any(name => name[0] != Parameters[0][0]);
-        IsNumbered = numbers.Count > 0 && !needsNames;
-        Sql = whole ?? (IsNumbered ? NumberParameters(sql, numbers) : Encoding.UTF8.GetString(sql)).TrimEnd();
+        _sharedNames = Parameters.Any(name => name[0] != Parameters[0][0])
+            ?
+            [
+                .. BareNames
+                    .CountBy(static name => name, StringComparer.Ordinal)
+                    .Where(static each => each.Value > 1)
+                    .Select(static each => each.Key),
+            ]
+            : null;
+        IsNumbered = !needsNames && numbers.Count > (whole is null && Info.ChangesRows ? 0 : NamesMax);
+        Sql = IsNumbered ? NumberParameters(sql, numbers).TrimEnd() : whole ?? Encoding.UTF8.GetString(sql).TrimEnd();
         MayReadRowId = Sql.Contains("last_insert_rowid", StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>
     /// The statement, without its semicolon. A command's only statement keeps the whole original text, including any
-    /// semicolon and comments.
+    /// semicolon and comments, unless it <see cref="IsNumbered"/>.
     /// </summary>
     internal string Sql { get; }
 
@@ -64,14 +89,11 @@ internal sealed class StatementText
     /// <summary>The indexes of <see cref="Parameters"/>, sorted by <see cref="NumberOf"/>.</summary>
     internal int[] BindingOrder { get; }
 
-    /// <summary>Whether the parameters have different prefixes, in which case two may differ only by prefix.</summary>
-    internal bool MixesPrefixes { get; }
-
-    /// <summary>
-    /// Whether the parameters were rewritten as <c>?1</c>, <c>?2</c> and so on, in the order of
-    /// <see cref="Parameters"/>.
-    /// </summary>
+    /// <summary>Whether the parameters were made positional, in the order of <see cref="Parameters"/>.</summary>
     internal bool IsNumbered { get; }
+
+    /// <summary>Returns whether several parameters differ only in the prefix before a name.</summary>
+    internal bool IsShared(string bareName) => _sharedNames?.Contains(bareName) == true;
 
     /// <summary>Returns the number of a parameter such as <c>?2</c>, or zero for a named parameter.</summary>
     internal static int NumberOf(string name) =>
@@ -121,14 +143,20 @@ internal sealed class StatementText
     {
         var text = new StringBuilder(sql.Length);
         var tokens = new SqlCursor(sql);
-        int copied = 0;
+        (int copied, int highest) = (0, 0);
         while (tokens.Next())
         {
             if (tokens.Kind == SqlTokenKind.Parameter)
             {
-                text.Append(Encoding.UTF8.GetString(sql[copied..tokens.Start]))
-                    .Append(CultureInfo.InvariantCulture, $"?{numbers[Encoding.UTF8.GetString(tokens.Text)]}");
-                copied = tokens.End;
+                // A bare question mark gets the next number, and unlike ?1, has no name that SQLite would search.
+                int number = numbers[Encoding.UTF8.GetString(tokens.Text)];
+                text.Append(Encoding.UTF8.GetString(sql[copied..tokens.Start])).Append('?');
+                if (number <= highest || numbers.Count <= NamesMax)
+                {
+                    text.Append(CultureInfo.InvariantCulture, $"{number}");
+                }
+
+                (copied, highest) = (tokens.End, Math.Max(highest, number));
             }
         }
 

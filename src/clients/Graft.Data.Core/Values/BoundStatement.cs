@@ -87,7 +87,7 @@ internal sealed record BoundStatement(StatementText Text, IReadOnlyList<SqlParam
 
                 values.Add(new SqlParameter(null, value));
             }
-            else if (!text.MixesPrefixes || !IsBound(values, text.BareNames[index], value))
+            else if (!text.IsShared(text.BareNames[index]) || !IsBound(values, text.BareNames[index], value))
             {
                 values.Add(new SqlParameter(text.BareNames[index], value));
             }

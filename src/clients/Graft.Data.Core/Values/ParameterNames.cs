@@ -42,7 +42,7 @@ internal readonly struct ParameterNames
     {
         (string name, string bareName) = (statement.Parameters[index], statement.BareNames[index]);
         int bare = IsPrefix(name[0]) ? PositionOf(bareName) : -1;
-        if (bare >= 0 && statement.MixesPrefixes)
+        if (bare >= 0 && statement.IsShared(bareName))
         {
             ThrowIfAmbiguous(statement, bareName);
         }

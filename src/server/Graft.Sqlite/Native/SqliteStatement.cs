@@ -8,6 +8,10 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     private const int VirtualMachineSteps = 4;
     private const int Recompilations = 5;
 
+    // SQLite finds each name with a linear search, so the names of more parameters are read from the text instead.
+    private const int SearchedParametersMax = 256;
+    private const int BytesPerParameter = 128;
+
     private readonly SqliteLibrary _library = connection.Library;
     private nint _handle = handle;
     private byte[]? _parameterNames;
@@ -22,7 +26,6 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     /// The parameters' names in order, each without its prefix character and followed by a NUL. A positional
     /// parameter's name is empty.
     /// </summary>
-    /// <remarks>The names are kept, because SQLite finds each one with a linear search.</remarks>
     internal ReadOnlyMemory<byte> ParameterNames => _parameterNames ??= ReadParameterNames();
 
     /// <summary>
@@ -221,12 +224,37 @@ internal sealed unsafe class SqliteStatement(SqliteConnection connection, nint h
     internal ReadOnlySpan<byte> Table(int column) =>
         _library.ColumnTable == null ? default : SqliteLibrary.Span(_library.ColumnTable(_handle, column));
 
+    // Returns the range of each parameter's name, which is empty for a positional parameter.
+    private static Range[] FindParameterNames(ReadOnlySpan<byte> sql, int count)
+    {
+        using HeapLimit.Reservation reservation = HeapLimit.ForStatement(
+            (2L * sql.Length) + (BytesPerParameter * count)
+        );
+        var ranges = new Range[count];
+        var numbers = new ParameterNumbers();
+        var tokens = new SqlCursor(sql);
+        while (tokens.Next())
+        {
+            if (tokens.Kind == SqlTokenKind.Parameter && numbers.Add(tokens.Text) && numbers.Count <= count)
+            {
+                ranges[numbers.Count - 1] = tokens.Start..tokens.End;
+            }
+        }
+
+        return ranges;
+    }
+
     private byte[] ReadParameterNames()
     {
+        int count = ParameterCount;
+        ReadOnlySpan<byte> sql = count > SearchedParametersMax ? Sql : default;
+        Range[]? ranges = sql.IsEmpty ? null : FindParameterNames(sql, count);
         var names = new ArrayBufferWriter<byte>();
-        for (int position = 1, count = ParameterCount; position <= count; position++)
+        for (int position = 1; position <= count; position++)
         {
-            ReadOnlySpan<byte> name = SqliteLibrary.Span(_library.ParameterName(_handle, position));
+            ReadOnlySpan<byte> name = ranges is null
+                ? SqliteLibrary.Span(_library.ParameterName(_handle, position))
+                : sql[ranges[position - 1]];
             using HeapLimit.Reservation reservation = HeapLimit.ForStatement(
                 name.Length < names.FreeCapacity ? 0 : 3L * (names.WrittenCount + name.Length)
             );
