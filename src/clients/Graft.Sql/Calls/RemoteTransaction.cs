@@ -11,6 +11,13 @@ internal sealed class RemoteTransaction : ITransactionHost
 {
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromDays(1);
 
+    private static readonly SqlFailure TooLargeForNode = new(
+        SqlFailure.OfRequest,
+        ResultCode.TooBig,
+        "the transaction exceeds 16 MiB, which is the limit on nodes of release 0.6.0; upgrade the nodes first, or "
+            + "split the transaction. Nothing was applied"
+    );
+
     private readonly Func<ReadOnlyMemory<byte>, ReadConsistency, CancellationToken, ValueTask<QueryResult>> _query;
     private readonly Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask<WriteResult>> _write;
     private readonly SqlTransactionOptions _options;
@@ -440,6 +447,19 @@ internal sealed class RemoteTransaction : ITransactionHost
             // Nothing is committed until this client submits the commit, so reporting a rollback is safe.
             Abort("the node that holds the transaction is unreachable");
             throw TransactionRefusedException.Of(WhyBroken!);
+        }
+        catch (GraftException exception)
+            when ((kind, exception)
+                    is
+                        (RemoteCallKind.Prepare, RejectedException { Reason: RejectReason.TooLarge })
+                        or
+                        (RemoteCallKind.Piece, QueryFailedException)
+            )
+        {
+            // Only a node of release 0.6.0 rejects pieces, or can't return a large commit.
+            (IsOpen, WhyBroken) = (false, TooLargeForNode);
+            _ = ReportOutcomeAsync(RolledBack());
+            throw TransactionRefusedException.Of(TooLargeForNode);
         }
         catch (Exception exception)
             when (kind is RemoteCallKind.Execute or RemoteCallKind.Stream
