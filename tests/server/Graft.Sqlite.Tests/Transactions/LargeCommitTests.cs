@@ -241,6 +241,32 @@ public sealed class LargeCommitTests
         return transaction;
     }
 
+    /// <remarks>These tests run alone, because the heap's limit applies to the whole process.</remarks>
+    [CollectionDefinition(nameof(WithHeapLimit), DisableParallelization = true)]
+    [Collection(nameof(WithHeapLimit))]
+    public sealed class WithHeapLimit : IDisposable
+    {
+        public void Dispose() => HeapLimit.OfProcess = null;
+
+        [Fact]
+        public void A_leader_without_memory_for_a_copy_lets_the_client_fetch_the_command() =>
+            Play(
+                static async (world, at) =>
+                {
+                    var client = new Client(at("a"), at("a"));
+                    SqlTransaction transaction = await FillAsync(client.BeginAsync());
+
+                    // Until the client falls back, 1 MiB is free, which is less than the commit's size.
+                    var heap = new HeapLimit(64 << 20, _ => client.Fetches == 0 ? 47 << 20 : 0, world.World.Time);
+                    HeapLimit.OfProcess = heap;
+                    await transaction.CommitAsync();
+
+                    Assert.Equal((1L, 2), (heap.Refusals, client.Fetches));
+                    Assert.Equal($"{Rows}", await QueryAsync(at("c"), Count));
+                }
+            );
+    }
+
     /// <summary>A remote client that repeats each call, as if the first response were lost.</summary>
     private sealed class Client(SqliteDatabase host, SqliteDatabase receiver)
     {
