@@ -113,8 +113,10 @@ public sealed class CostTests
     {
         await using TestDatabase database = await TestDatabase.OpenAsync();
 
-        Assert.Equal("error 18: string or blob too big", TestDatabase.Text(await database.ExecuteAsync(sql)));
-        Assert.Equal("error 18: string or blob too big", await database.RowsAsync(sql));
+        const string Error =
+            "error 18: string or blob too big: a value or row can have at most 64 MiB; use smaller values";
+        Assert.Equal(Error, TestDatabase.Text(await database.ExecuteAsync(sql)));
+        Assert.Equal(Error, await database.RowsAsync(sql));
     }
 
     /// <summary>SQLite uses the low 32 bits. An exception would stop every node that applies the entry.</summary>

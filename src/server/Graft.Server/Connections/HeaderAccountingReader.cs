@@ -25,6 +25,10 @@ internal sealed class HeaderAccountingReader(
     /// <summary>Headers up to this size aren't counted.</summary>
     internal const int ShortBytes = 16 << 10;
 
+    private static readonly string LongUrl =
+        $"The URL exceeds the limit of {RequestLimits.AddressBytesMax >> 10} KiB. Send the SQL in the body of a POST "
+        + "request instead.\n";
+
     private readonly PipeReader _bytes = connection.Transport.Input;
     private readonly HeaderMemoryBudget.Head _head = new(() =>
         connection.Abort(
@@ -41,11 +45,13 @@ internal sealed class HeaderAccountingReader(
     // Bytes already consumed count too, because HTTP/2 copies headers elsewhere as they arrive.
     private long _taken;
     private int _settled;
+    private bool _hasLongUrl;
 
     /// <summary>Serves a connection with header accounting from this point on.</summary>
     internal static async Task ServeAsync(
         ConnectionContext connection,
         HeaderMemoryBudget budget,
+        SharedPort port,
         ConnectionDelegate next
     )
     {
@@ -70,6 +76,11 @@ internal sealed class HeaderAccountingReader(
             connection.Transport = transport;
             reader.Hold(0);
         }
+
+        if (reader._hasLongUrl)
+        {
+            await port.RejectHttpAsync(connection, "414 URI Too Long", LongUrl);
+        }
     }
 
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
@@ -86,8 +97,30 @@ internal sealed class HeaderAccountingReader(
 #pragma warning disable VSTHRD002 // Called only after the read has completed.
         ReadResult read = _reading.GetAwaiter().GetResult();
 #pragma warning restore VSTHRD002
+        if (client.Requests == 0 && BeginsWithLongUrl(read.Buffer))
+        {
+            // The web server's own response would have no text. After this exception, it sends none.
+            _hasLongUrl = true;
+            _bytes.AdvanceTo(read.Buffer.End);
+            throw new IOException(LongUrl);
+        }
+
         _seen = read.Buffer;
         return read;
+    }
+
+    // The web server consumes whole lines. The request line's method ends with a space, a header's name with a colon.
+    private static bool BeginsWithLongUrl(in ReadOnlySequence<byte> bytes)
+    {
+        if (bytes.Length < RequestLimits.AddressBytesMax)
+        {
+            return false;
+        }
+
+        var line = new SequenceReader<byte>(bytes.Slice(0, RequestLimits.AddressBytesMax));
+        return line.TryAdvanceToAny(" :\n"u8, advancePastDelimiter: false)
+            && line.IsNext((byte)' ')
+            && !line.TryAdvanceTo((byte)'\n');
     }
 
     ValueTaskSourceStatus IValueTaskSource<ReadResult>.GetStatus(short token) =>

@@ -16,7 +16,9 @@ internal static class RequestLimits
     /// </summary>
     internal static readonly TimeSpan IdleMax = TimeSpan.FromSeconds(130);
 
-    private const int AddressBytesMax = 512 * 1024;
+    /// <summary>The maximum size of a request's URL.</summary>
+    internal const int AddressBytesMax = 512 * 1024;
+
     private const int OtherHeadersBytesMax = 32 * 1024;
 
     /// <summary>The maximum size of a request's URL and headers.</summary>

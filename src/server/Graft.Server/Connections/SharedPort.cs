@@ -17,11 +17,6 @@ internal sealed class SharedPort : INetwork, ICertificateSource
 {
     private const string UseHttps = "This node requires TLS, but the request was plain HTTP. Use https:// or wss://.\n";
 
-    private static readonly byte[] UseHttpsResponse = Encoding.ASCII.GetBytes(
-        "HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Type: text/plain\r\n"
-            + $"Content-Length: {UseHttps.Length}\r\n\r\n{UseHttps}"
-    );
-
     private readonly SocketNetwork _sockets;
     private readonly TimeProvider _time;
     private SharedListener? _listener;
@@ -106,20 +101,36 @@ internal sealed class SharedPort : INetwork, ICertificateSource
             return;
         }
 
+        await (
+            isOurs
+                ? RejectAsync(context, cancellation =>
+                    TlsRecords.RejectPlaintextAsync(context.Transport.Input, context.Transport.Output, cancellation)
+                )
+                : RejectHttpAsync(context, "400 Bad Request", UseHttps)
+        );
+    }
+
+    /// <summary>Sends the last response of an HTTP/1.1 connection that the web server isn't serving.</summary>
+    internal Task RejectHttpAsync(ConnectionContext context, string status, string text) =>
+        RejectAsync(context, async cancellation =>
+        {
+            string response =
+                $"HTTP/1.1 {status}\r\nConnection: close\r\nContent-Type: text/plain\r\n"
+                + $"Content-Length: {text.Length}\r\n\r\n{text}";
+            await context.Transport.Output.WriteAsync(Encoding.ASCII.GetBytes(response), cancellation);
+
+            // Closing with an unread request would reset the connection, and could discard the response
+            // (RFC 9112, section 9.6).
+            await context.Transport.Input.CopyToAsync(Stream.Null, cancellation);
+        });
+
+    private async Task RejectAsync(ConnectionContext context, Func<CancellationToken, Task> respond)
+    {
         using var timeout = new CancellationTokenSource(UnauthenticatedLimits.TimeMax, _time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(StoppingOf(context), timeout.Token);
         try
         {
-            if (isOurs)
-            {
-                await TlsRecords.RejectPlaintextAsync(context.Transport.Input, context.Transport.Output, ended.Token);
-                return;
-            }
-
-            // Closing with an unread request body would reset the connection, and could discard the response
-            // (RFC 9112, section 9.6).
-            await context.Transport.Output.WriteAsync(UseHttpsResponse, ended.Token);
-            await context.Transport.Input.CopyToAsync(Stream.Null, ended.Token);
+            await respond(ended.Token);
         }
         catch (Exception exception) when (exception is IOException or OperationCanceledException)
         {

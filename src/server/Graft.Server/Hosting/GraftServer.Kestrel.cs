@@ -128,7 +128,7 @@ public sealed partial class GraftServer
             (ConnectionDelegate http) =>
                 dispatch = context =>
                     port.DispatchAsync(context, plain =>
-                        HeaderAccountingReader.ServeAsync(plain, headerBudget, counted =>
+                        HeaderAccountingReader.ServeAsync(plain, headerBudget, port, counted =>
                             http2.DispatchAsync(counted, http)
                         )
                     )

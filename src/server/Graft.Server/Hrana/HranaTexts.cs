@@ -100,7 +100,8 @@ internal sealed class HranaTexts(MemoryBudget budget, string owner, long request
                     ? new HranaText(stored, null)
                     : throw new HranaException(
                         "SQLITE_TOOBIG",
-                        "the stored SQL texts that this request refers to exceed the request size limit"
+                        "the stored SQL texts that this request refers to exceed the request size limit of "
+                            + $"{requestBytesMax} bytes; send fewer statements at a time"
                     );
             case { Sql: null, Id: not null }:
                 throw new HranaException("SQL_NOT_FOUND", $"no stored SQL text has sql_id {text.Id}");

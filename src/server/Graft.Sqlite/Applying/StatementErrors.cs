@@ -17,6 +17,7 @@ internal static class StatementErrors
     {
         (code, message) = session.Errors.Translate(code, message, session.Hooks.Authorizer.Refusal);
         message = ExplainTriggerDepth(session, WithoutCondition(session, code, message));
+        message = session.Rules.ExplainsValueLimit ? SqlErrors.WithValueLimit(code, message) : message;
         return (code, ExplainFull(session, code, message, traits));
     }
 

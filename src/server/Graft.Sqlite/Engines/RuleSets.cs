@@ -251,6 +251,7 @@ internal static class RuleSets
         ExplainsUnsafePragmas = true,
         HasDjangoFunctions = true,
         NarrowsKeyChecks = true,
+        ExplainsValueLimit = true,
     };
 
     /// <summary>

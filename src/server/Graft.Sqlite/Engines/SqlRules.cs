@@ -504,6 +504,9 @@ internal sealed record SqlRules
     /// </summary>
     public bool NarrowsKeyChecks { get; init; }
 
+    /// <summary>The error for an oversized value or row names the limit.</summary>
+    public bool ExplainsValueLimit { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

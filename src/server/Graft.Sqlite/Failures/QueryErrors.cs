@@ -4,8 +4,8 @@ namespace Graft.Sqlite;
 internal static class QueryErrors
 {
     internal const string TooExpensive =
-        "the query is too expensive: its views and common table expressions expand to millions of tokens; "
-        + "split it into simpler queries";
+        "the query is too expensive: its views and common table expressions expand to millions of tokens, or are "
+        + "nested more than 1,000 levels deep; split it into simpler queries";
 
     internal const string NotRun = "the query was not run because an earlier query in the request exceeded a limit";
 

@@ -351,6 +351,12 @@ internal partial class SqlErrors
         $"a statement in the script exceeds {bytes >> 20} MiB; convert the script to a database (sqlite3 new.db < "
         + "dump.sql) and load that, as graft restore does. Nothing was applied";
 
+    /// <summary>Adds the limit to SQLite's error for an oversized value. Other errors stay unchanged.</summary>
+    internal static string WithValueLimit(int code, string message) =>
+        code == ResultCode.TooBig && message == SqliteMessages.TooBig
+            ? $"{message}: a value or row can have at most {FixedSettings.ValueBytesMax >> 20} MiB; use smaller values"
+            : message;
+
     internal virtual string AllocationTooLarge =>
         "string or blob too big: the statement exceeds SQLite's maximum allocation size";
 

@@ -4,6 +4,7 @@ namespace Graft.Sqlite;
 internal static class SqliteMessages
 {
     internal const string ForeignKey = "FOREIGN KEY constraint failed";
+    internal const string TooBig = "string or blob too big";
     internal const string NestedTransaction = "cannot start a transaction within a transaction";
     internal const string CommitWithoutTransaction = "cannot commit - no transaction is active";
     internal const string RollbackWithoutTransaction = "cannot rollback - no transaction is active";

@@ -413,6 +413,9 @@ internal static class QueryRun
             case ResultCode.ReadOnly:
                 state.Fail(code, QueryErrors.ReadOnly);
                 break;
+            case ResultCode.TooBig:
+                FailOrThrow(state, code, SqlErrors.WithValueLimit(code, message));
+                break;
             default:
                 bool hasNoHint = state.KeepsTemporary || reader.Hooks.Authorizer.Rights is not null;
                 FailOrThrow(state, code, (hasNoHint ? null : reader.TemporaryNames?.Explain(message)) ?? message);

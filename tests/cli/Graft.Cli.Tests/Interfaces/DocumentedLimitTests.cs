@@ -25,9 +25,28 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
     private static readonly Dictionary<string, Limit> Limits = new(StringComparer.Ordinal)
     {
         ["SQL and parameters"] = new(64 * MiB, "64 MiB", RequestKind.Write, static size => [InsertOf(size)]),
-        ["computed value"] = new(64 * MiB, "string or blob too big", RequestKind.Write, static size =>
+        ["computed value"] = new(64 * MiB, "64 MiB", RequestKind.Write, static size =>
             [new($"INSERT INTO t(body) VALUES ({Marks(size)})")]
         ),
+        ["value in a query"] = new(64 * MiB, "64 MiB", RequestKind.Query, static size =>
+            [new($"SELECT '{Mark}' AS Value WHERE length(zeroblob({size})) = {size}")]
+        )
+        {
+            HasOneMark = true,
+        },
+        ["row"] = new(64 * MiB, "64 MiB", RequestKind.Write, static size =>
+            [new($"INSERT INTO t(body, rest) VALUES (zeroblob({size / 2}), zeroblob({size - (size / 2)}))")]
+        ),
+        ["blob literal"] = new(32 * MiB, "64 MiB", RequestKind.Write, static size =>
+            [new($"INSERT INTO t(body) VALUES (x'{new string('7', 2 * size)}')")]
+        ),
+        ["temporary table"] = new(2 * MiB, "2 MiB", RequestKind.Write, static size =>
+            [new($"CREATE TEMP TABLE u AS SELECT {Marks(size)} AS body"), new("SELECT body FROM u")]
+        )
+        {
+            Clients = [ViaLibsql, ViaAdoNet, ViaPython, ViaShell],
+            AppliesTo = [ViaLibsql, ViaAdoNet, ViaPython],
+        },
         ["statement in a transaction"] = new(64 * MiB, "64 MiB", RequestKind.Transaction, static size =>
             [InsertOf(size)]
         ),
@@ -88,6 +107,16 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
         ["pattern"] = new(1000, "pattern too complex", RequestKind.Query, static size =>
             [new($"SELECT {Marks(size)} AS Value WHERE 'a' NOT LIKE {Marks(size)}")]
         ),
+        ["pattern in a write"] = PatternLimit(50_000, longestValue: 1),
+        ["pattern with values up to 256 KiB"] = PatternLimit(16_384, longestValue: 200_000) with { IsSlow = true },
+        ["pattern with values up to 1 MiB"] = PatternLimit(4096, longestValue: 900_000) with { IsSlow = true },
+        ["pattern with larger values"] = PatternLimit(1000, longestValue: 5 * MiB) with { IsSlow = true },
+        ["dimensions of a vector"] = new(65_536, "65536 dimensions", RequestKind.Query, static size =>
+            [new($"SELECT {Marks(size)} AS Value WHERE length(vector(zeroblob({4 * size}))) > 0")]
+        ),
+        ["arguments of json_extract"] = new(127, "127 arguments", RequestKind.Query, static size =>
+            [new($"SELECT {Marks(size)} AS Value WHERE json_extract('1', {List(size - 1, static _ => "'$'")}) NOTNULL")]
+        ),
     };
 
     private static readonly Dictionary<string, (int Max, string Error, Func<string, int, Task> Send)> HttpLimits = new(
@@ -97,9 +126,25 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
         ["request body"] = (96 * MiB, "100663296", static (address, size) =>
             RequestAsync(address, "db/execute?timeout=4m", $"[\"{InsertOf(1).Text}\"]".PadRight(size))
         ),
-        ["SQL in a URL"] = (512 << 10, "414", static (address, size) =>
+        ["SQL in a URL"] = (512 << 10, "512 KiB", static (address, size) =>
             RequestAsync(address, $"db/query?q={"SELECT+1--".PadRight(size, 'x')}", body: null)
         ),
+        ["result with max_bytes"] = (64 * MiB, "67108864", static (address, size) =>
+            RequestAsync(
+                address,
+                $"db/query?db_timeout=4m&max_bytes={64 * MiB}",
+                $"[\"SELECT {Marks(size / 2)}, {Marks(size / 2)}\"]"
+            )
+        ),
+        ["stored SQL of a libSQL batch"] = (96 * MiB, "100663296", static (address, size) => RequestAsync(
+                address,
+                "v3/pipeline",
+                $$"""
+                {"requests":[{"type":"store_sql","sql_id":1,"sql":"{{"SELECT 1".PadRight(size / 256)}}"},
+                {"type":"batch","batch":{"steps":[{{List(256, static _ => "{\"stmt\":{\"sql_id\":1}}")}}]} },
+                {"type":"close"}]}
+                """
+            )),
         ["script"] = (256 * MiB, "268435456", static (address, size) =>
             RequestAsync(
                 address,
@@ -161,6 +206,16 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
     private static ScriptStatement[] ReturningOf(int size) =>
         [new($"INSERT INTO t(body) VALUES ('{Mark}') RETURNING {Marks(size - 1)} AS Value")];
 
+    private static Limit PatternLimit(int max, int longestValue) =>
+        new(max, "pattern too complex", RequestKind.Write, size =>
+            [
+                new(
+                    $"INSERT INTO t(body) SELECT {Marks(size)} "
+                        + $"WHERE zeroblob({longestValue}) || '' NOT LIKE {Marks(size)}"
+                ),
+            ]
+        );
+
     private static void AssertNames(string limit, RefusedException refused) =>
         Assert.True(
             refused.Message.Contains(limit, StringComparison.OrdinalIgnoreCase),
@@ -169,7 +224,7 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
 
     private async Task CheckAsync(Limit limit, string client)
     {
-        Assert.Equal(Below(limit.Max), await CountMarksAsync(Below(limit.Max)));
+        Assert.Equal(limit.HasOneMark ? 1 : Below(limit.Max), await CountMarksAsync(Below(limit.Max)));
 
         if (limit.AppliesTo.Contains(client, StringComparer.Ordinal))
         {
@@ -194,7 +249,9 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
 
     private async Task<int> CountStoredAsync() =>
         int.Parse(
-            await node.Server.ReadAsync("SELECT coalesce(sum(octet_length(body)), 0) FROM t"),
+            await node.Server.ReadAsync(
+                "SELECT coalesce(sum(octet_length(body)), 0) + coalesce(sum(octet_length(rest)), 0) FROM t"
+            ),
             CultureInfo.InvariantCulture
         );
 
@@ -206,7 +263,7 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
         public async ValueTask InitializeAsync()
         {
             Server = await ArchivedServer.StartAsync();
-            await Server.WriteAsync("CREATE TABLE t(id INTEGER PRIMARY KEY, body); CREATE TABLE one AS SELECT 1");
+            await Server.WriteAsync("CREATE TABLE t(id INTEGER PRIMARY KEY, body, rest); CREATE TABLE one AS SELECT 1");
         }
 
         public ValueTask DisposeAsync() => Server.DisposeAsync();
@@ -224,6 +281,9 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
 
         /// <summary>The clients that have the limit. The others must be able to exceed it.</summary>
         internal string[] AppliesTo { get; init; } = AllClients;
+
+        /// <summary>Whether the script returns one mark, because the full size wouldn't fit in a result.</summary>
+        internal bool HasOneMark { get; init; }
 
         internal bool IsSlow { get; init; } = Max > MiB;
     }

@@ -86,6 +86,18 @@ public sealed class LimitTests : IAsyncLifetime
         );
     }
 
+    [Theory]
+    [InlineData(512 << 10)]
+    [InlineData(3 << 20)]
+    public async Task The_error_for_a_longer_URL_names_the_limit(int length)
+    {
+        Assert.StartsWith("200 ", await Client.GetAsync("/db/query?q=SELECT+1"), StringComparison.Ordinal);
+
+        string response = await Client.GetAsync($"/db/query?q={new string('x', length)}");
+
+        Assert.StartsWith("414 The URL exceeds the limit of 512 KiB", response, StringComparison.Ordinal);
+    }
+
     /// <summary>rqlite's shell appends this pragma to every dump that it restores.</summary>
     [Theory]
     [Trait("Tier", "All")]

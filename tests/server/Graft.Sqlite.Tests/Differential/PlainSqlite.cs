@@ -369,10 +369,8 @@ internal sealed class PlainSqlite : IDisposable
         _results++;
 
         // Local time is rejected in a layer that both sides share; only the error message is Graft's.
-        _answer.WriteFailure(
-            item,
-            code,
-            System.Text.Encoding.UTF8.GetBytes(SqlErrors.Standard.Translate(code, message, refusal: null).Message)
-        );
+        message = SqlErrors.Standard.Translate(code, message, refusal: null).Message;
+        message = _continues ? message : SqlErrors.WithValueLimit(code, message);
+        _answer.WriteFailure(item, code, System.Text.Encoding.UTF8.GetBytes(message));
     }
 }
