@@ -154,6 +154,14 @@ func (n *nodes) classifyStatus(e *statusError, failure *nodeError) {
 	if failure.message = fields.Message + fields.Error; failure.message == "" {
 		failure.message = fmt.Sprintf("%v: %.200s", e, strings.TrimSpace(string(e.body)))
 	}
+	if e.StatusCode == http.StatusUnauthorized && e.isFromNode() && n.connector.authorization != "" {
+		// A named database has its own accounts, and a node doesn't reveal whether a database exists.
+		if name := n.connector.database; name != "" {
+			failure.message += " for the database " + name
+		} else {
+			failure.message += " for the default database; the URL names no other"
+		}
+	}
 	switch status := e.StatusCode; {
 	case fields.Code == "NAMESPACE_NOT_FOUND" || fields.Code == "INVALID_NAMESPACE":
 		failure.refusal, failure.mayHaveRun = ErrCantOpen, false

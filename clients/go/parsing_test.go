@@ -67,6 +67,7 @@ func TestAnInvalidURLFailsWithoutShowingItsPassword(t *testing.T) {
 		"graft://":                           "hosts must",
 		"graft://one/":                       "database name",
 		"graft://one?password=a&hunter2=1":   "unknown",
+		"graft://one?database=shop":          "belongs in the path",
 		"graft://one?ca=":                    "empty",
 		"graft://one?ca=missing.pem":         "can't load ca",
 		"graft://one?ca=go.mod":              "no PEM",

@@ -70,6 +70,10 @@ func parseURL(text string) (*config, error) {
 		if standard, ok := optionAliases[name]; ok {
 			name = standard
 		}
+		if name == "database" || name == "db" || name == "dbname" {
+			return nil, errors.New("the database's name belongs in the path, as in graft://HOST/NAME, " +
+				"not in the option " + name)
+		}
 		o.values[name] = values[len(values)-1]
 		if o.values[name] == "" || strings.Contains(name, " ") || !strings.Contains(" "+optionNames+" ", " "+name+" ") {
 			return nil, errors.New("an option is empty or unknown; the options are " +
