@@ -8,11 +8,11 @@
 set -euo pipefail
 
 cd "${BASH_SOURCE[0]%/*}/../clients/python"
-# graft.aio shares the retry loop, so its slower conformance cases are left to the Long tier.
-selection=(-m "not long" -k "not (--aio and (post or test_failover.py))")
+# graft.aio and graft.django share the retry loop, so their slower conformance cases are left to the Long tier.
+selection=(-m "not long" -k "not ((--aio or --django) and (post or test_failover.py))")
 [[ ${GRAFT_TEST_TIER:-} != long ]] || selection=()
 unset PYTHONPATH PYTHONHOME
 python=$(<../../artifacts/prepared/python)/env/bin/python
 adapter="$(printf %q "$python") -s -m tests.adapter"
-GRAFT_TEST_ADAPTER=$adapter$'\n'"$adapter --aio" PYTHONPYCACHEPREFIX=$PWD/../../artifacts/pycache \
-  exec "$python" -s -m pytest "${selection[@]}" "$@"
+GRAFT_TEST_ADAPTER=$adapter$'\n'"$adapter --aio"$'\n'"$adapter --django" \
+  PYTHONPYCACHEPREFIX=$PWD/../../artifacts/pycache exec "$python" -s -m pytest "${selection[@]}" "$@"

@@ -1,6 +1,6 @@
 """Connects the driver to the conformance suite (docs/reference/driver-conformance.md).
 
-Usage: adapter.py [--aio]
+Usage: adapter.py [--aio | --django]
 """
 
 import asyncio
@@ -8,13 +8,17 @@ import json
 import sqlite3
 import struct
 import sys
+from importlib import import_module
 from inspect import isawaitable
 from typing import Any
 
 import graft
 import graft.aio
 
-connect: Any = graft.aio.connect if sys.argv[1:] == ["--aio"] else graft.connect
+if sys.argv[1:] == ["--django"]:
+    connect: Any = import_module("tests.django_site.connection").DjangoConnection
+else:
+    connect = graft.aio.connect if sys.argv[1:] == ["--aio"] else graft.connect
 connections: dict[int, Any] = {}
 unknown_outcomes: dict[int, graft.UnknownOutcomeError] = {}
 
