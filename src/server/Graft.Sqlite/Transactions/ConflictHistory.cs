@@ -59,7 +59,10 @@ internal sealed class ConflictHistory(TimeProvider time)
     }
 
     /// <summary>Records the conflict of a deferred transaction that began with this statement.</summary>
-    internal void RecordDeferred(string? user, string first)
+    /// <param name="user">The transaction's user.</param>
+    /// <param name="first">The statement.</param>
+    /// <param name="firstAt">Its timestamp. The wait for the lock may be long, and isn't a pause between tries.</param>
+    internal void RecordDeferred(string? user, string first, long firstAt)
     {
         (string?, string) key = (user, StatementShape.Of(first));
         lock (_gate)
@@ -69,7 +72,7 @@ internal sealed class ConflictHistory(TimeProvider time)
                 _deferred.Clear();
             }
 
-            _deferred[key] = (Math.Min(CountLosses(key) + 1, LossesMax), time.GetTimestamp());
+            _deferred[key] = (Math.Min(CountLosses(key, firstAt) + 1, LossesMax), time.GetTimestamp());
         }
     }
 
@@ -79,12 +82,12 @@ internal sealed class ConflictHistory(TimeProvider time)
         (string?, string) key = (user, StatementShape.Of(first));
         lock (_gate)
         {
-            return CountLosses(key) == LossesMax;
+            return CountLosses(key, time.GetTimestamp()) == LossesMax;
         }
     }
 
-    private int CountLosses((string?, string) key) =>
-        _deferred.TryGetValue(key, out (int Losses, long At) known) && time.GetElapsedTime(known.At) < Window
+    private int CountLosses((string?, string) key, long firstAt) =>
+        _deferred.TryGetValue(key, out (int Losses, long At) known) && time.GetElapsedTime(known.At, firstAt) < Window
             ? known.Losses
             : 0;
 }

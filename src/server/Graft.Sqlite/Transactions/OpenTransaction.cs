@@ -32,6 +32,7 @@ internal sealed class OpenTransaction(
     // Serializes the calls. Initially held, and released once the transaction has begun.
     private readonly SemaphoreSlim _callLock = new(0, 1);
     private readonly List<ReadOnlyMemory<byte>> _texts = [];
+    private long _firstAt;
     private long _began = time.GetTimestamp();
     private long _lastUsed = time.GetTimestamp();
     private (DateTimeOffset Time, long Timestamp) _start;
@@ -352,7 +353,7 @@ internal sealed class OpenTransaction(
         bool locksEarly = false;
         if (LocksLate && _firstText is null && ConflictHistory.FindFirstStatement(call) is { } found)
         {
-            _firstText = found;
+            (_firstText, _firstAt) = (found, time.GetTimestamp());
             locksEarly = manager.Conflicts.IsStarving(Options.User, found);
         }
 
@@ -494,7 +495,7 @@ internal sealed class OpenTransaction(
             );
             if (_firstText is not null)
             {
-                manager.Conflicts.RecordDeferred(Options.User, _firstText);
+                manager.Conflicts.RecordDeferred(Options.User, _firstText, _firstAt);
             }
         }
     }
