@@ -111,6 +111,14 @@ internal sealed class GraftNodes : IAsyncDisposable
     internal Task<GraftCommand> UntilAsync(int code, params string[] typed) =>
         Poll.UntilAsync(() => GraftCommand.RunAsync("", typed, Bound, Root), ended => ended.Code == code, () => Said);
 
+    /// <summary>Transfers leadership to a node, unless that node has already won an election.</summary>
+    internal Task MakeLeaderAsync(int at) =>
+        Poll.UntilAsync(
+            () => GraftCommand.RunAsync("", ["leader", Addresses[at], "-c", Addresses[at]], Bound, Root),
+            static ended => ended.Code == 0 || ended.Error.Contains("is already the leader", StringComparison.Ordinal),
+            () => Said
+        );
+
     private ExampleProcess Run(string address, string data, params string[] more) =>
         ExampleProcess.Start(
             Program,

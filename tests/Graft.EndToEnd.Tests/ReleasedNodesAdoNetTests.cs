@@ -47,11 +47,7 @@ public sealed class ReleasedNodesAdoNetTests : IAsyncDisposable
                 await _nodes.RestartAsync(0);
             }
 
-            if (await _nodes.FindLeaderAsync() != leader)
-            {
-                await _nodes.UntilAsync(0, "leader", _nodes.Addresses[leader], "-c", _nodes.Addresses[leader]);
-            }
-
+            await _nodes.MakeLeaderAsync(leader);
             await AssertWorksAsync(linearizable, 2 * step);
             await AssertWorksAsync(lease, (2 * step) + 1);
         }

@@ -105,7 +105,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
             await UntilCommittedAsync(_transactions.Where((_, node) => awaitsCommits && node != at));
             _nodes.Program = program;
             await _nodes.RestartAsync(at);
-            await _nodes.UntilAsync(0, "leader", _nodes.Addresses[at], "-c", _nodes.Addresses[at]);
+            await _nodes.MakeLeaderAsync(at);
             await RunScriptAsync();
             await (finish?.Invoke() ?? Task.CompletedTask);
             await UntilCommittedAsync(_transactions.Where(_ => awaitsCommits));
