@@ -7,7 +7,8 @@ namespace Graft.Sqlite;
 /// The write lock is granted in order. A deferred transaction that reads while its rival is already queued always
 /// loses, and so does its retry. Such a transaction must take the lock before it reads. It is recognized by its user
 /// and the shape of its first statement, because a retry may use a new connection and new values. That can also match
-/// a transaction that only reads, so <see cref="TransactionLock.EarlyTimeMax"/> bounds the cost of a mistake.
+/// a transaction that only reads, so <see cref="EarlyTime"/> bounds the cost of a mistake. That time doubles with each
+/// further conflict, because the queue, or the client's pause before its first write, may be longer.
 /// </remarks>
 internal sealed class ConflictHistory(TimeProvider time)
 {
@@ -15,7 +16,11 @@ internal sealed class ConflictHistory(TimeProvider time)
     private const int EntriesMax = 100;
     private const int TextBytesMax = 4096;
 
-    private const int LossesMax = 5;
+    private const int LossesToStarve = 5;
+    private const int LossesMax = LossesToStarve + 5;
+
+    /// <summary>How long a starving transaction at first waits for the lock, or holds it, before a write.</summary>
+    internal static readonly TimeSpan EarlyTime = TimeSpan.FromMilliseconds(500);
 
     // Long enough for a retry after the usual back-off.
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(3);
@@ -76,13 +81,17 @@ internal sealed class ConflictHistory(TimeProvider time)
         }
     }
 
-    /// <summary>Returns whether a deferred transaction should take the lock before this first statement.</summary>
-    internal bool IsStarving(string? user, string first)
+    /// <summary>
+    /// Returns how long a deferred transaction may wait for the lock before this first statement, and hold it until its
+    /// first write. Returns null if the transaction isn't starving.
+    /// </summary>
+    internal TimeSpan? FindEarlyTime(string? user, string first)
     {
         (string?, string) key = (user, StatementShape.Of(first));
         lock (_gate)
         {
-            return CountLosses(key, time.GetTimestamp()) == LossesMax;
+            int doublings = CountLosses(key, time.GetTimestamp()) - LossesToStarve;
+            return doublings < 0 ? null : EarlyTime * (1 << doublings);
         }
     }
 

@@ -350,16 +350,16 @@ internal sealed class OpenTransaction(
             throw TransactionRefusedException.Of(changed);
         }
 
-        bool locksEarly = false;
+        TimeSpan? earlyTime = null;
         if (LocksLate && _firstText is null && ConflictHistory.FindFirstStatement(call) is { } found)
         {
             (_firstText, _firstAt) = (found, time.GetTimestamp());
-            locksEarly = manager.Conflicts.IsStarving(Options.User, found);
+            earlyTime = manager.Conflicts.FindEarlyTime(Options.User, found);
         }
 
         Runner.AllowTime(timeLimit);
         TransactionStep step = await CloseOnRefusalAsync(
-            Runner.CallAsync(call, chunks, locksEarly, cancellation),
+            Runner.CallAsync(call, chunks, earlyTime, cancellation),
             cancellation
         );
         _texts.Add(text);

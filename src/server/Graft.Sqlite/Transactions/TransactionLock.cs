@@ -15,9 +15,6 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
     private const long Busy = long.MinValue;
     private const string Holders = "other transactions to release";
 
-    /// <summary>The longest that a deferred transaction waits for the lock, or holds it, before it writes.</summary>
-    internal static readonly TimeSpan EarlyTimeMax = TimeSpan.FromMilliseconds(500);
-
     /// <summary>The time that the leader has to grant a free lock, even if the lock timeout is shorter.</summary>
     internal static readonly TimeSpan GrantTimeout = TimeSpan.FromSeconds(5);
 
@@ -139,13 +136,13 @@ internal sealed class TransactionLock(IWriteLock writeLock, TimeSpan limit, bool
         }
     }
 
-    /// <summary>Gives up the grant after <see cref="EarlyTimeMax"/>, unless <see cref="Keep"/> is called.</summary>
-    internal void ReleaseUnlessKept()
+    /// <summary>Gives up the grant after a delay, unless <see cref="Keep"/> is called.</summary>
+    internal void ReleaseUnlessKept(TimeSpan delay)
     {
         LockRequest request = _request!;
         lock (_gate)
         {
-            _earlyTimer = time.CreateTimer(Expire, null, EarlyTimeMax, Timeout.InfiniteTimeSpan);
+            _earlyTimer = time.CreateTimer(Expire, null, delay, Timeout.InfiniteTimeSpan);
         }
 
         void Expire(object? _)

@@ -97,15 +97,15 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
     internal async ValueTask<TransactionStep> CallAsync(
         byte[] call,
         ResultChunks? chunks,
-        bool locksEarly,
+        TimeSpan? earlyTime,
         CancellationToken cancellation
     )
     {
         await (writeLock?.ConfirmAsync() ?? Task.CompletedTask);
         TimeSpan waitedMax = (writeLock?.Waited ?? default) + owner.LockTimeout;
-        if (locksEarly && writeLock is { IsRequested: false } && LacksLock)
+        if (earlyTime is { } early && writeLock is { IsRequested: false } && LacksLock)
         {
-            await TryLockEarlyAsync(cancellation);
+            await TryLockEarlyAsync(early, cancellation);
         }
 
         // Programs written for SQLite don't expect COMMIT to fail, and some ignore its error. So a writer without the
@@ -337,14 +337,14 @@ internal sealed class TransactionRunner(TransactionManager manager, OpenTransact
 
     private Task RunAsync(byte[]? call, Action work) => manager.Workers.RunAsync(() => Activity.Run(call, work));
 
-    private async ValueTask TryLockEarlyAsync(CancellationToken cancellation)
+    private async ValueTask TryLockEarlyAsync(TimeSpan limit, CancellationToken cancellation)
     {
         try
         {
-            long ticks = Math.Min(TransactionLock.EarlyTimeMax.Ticks, owner.LockTimeout.Ticks / 2);
-            long grantTicks = Math.Min(TransactionLock.EarlyTimeMax.Ticks, owner.GrantTimeout.Ticks);
+            long ticks = Math.Min(limit.Ticks, owner.LockTimeout.Ticks / 2);
+            long grantTicks = Math.Min(limit.Ticks, owner.GrantTimeout.Ticks);
             await AcquireAsync(new TimeSpan(ticks), new TimeSpan(grantTicks), cancellation);
-            writeLock!.ReleaseUnlessKept();
+            writeLock!.ReleaseUnlessKept(limit);
         }
         catch (TransactionRefusedException timeout) when (timeout.IsLockTimeout)
         {

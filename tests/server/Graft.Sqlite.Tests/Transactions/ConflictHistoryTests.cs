@@ -22,7 +22,7 @@ public sealed class ConflictHistoryTests
             history.RecordDeferred(user: null, First, firstAt);
         }
 
-        Assert.Equal(isStarving, history.IsStarving(user: null, First));
+        Assert.Equal(isStarving, history.FindEarlyTime(user: null, First) is not null);
     }
 
     private sealed class SteppedTime : TimeProvider

@@ -45,13 +45,53 @@ public sealed class HolderTests
         );
 
     [Theory]
+    [InlineData("a", 3, 0)]
+    [InlineData("b", 3, 0)]
+    [InlineData("a", 0, 3)]
+    [InlineData("b", 0, 3)]
+    public void A_deferred_transaction_does_not_starve_if_it_or_its_rival_is_slow(string node, int hold, int pause) =>
+        Play(
+            async (world, at) =>
+            {
+                int conflicts = 0;
+                while (!await TryAsync())
+                {
+                    Assert.InRange(++conflicts, 1, 8);
+                }
+
+                Assert.Equal($"{(2 * conflicts) + 3}", await QueryAsync(at("a"), Read));
+
+                // One rival precedes the transaction's first read, and another one tries to precede its first write.
+                async Task<bool> TryAsync()
+                {
+                    Task ahead = IncrementLaterAsync(await at("a").BeginAsync(Locking));
+                    await using SqlTransaction deferred = await at(node).BeginAsync(Deferred);
+                    await RunAsync(deferred, Read);
+                    Task behind = WriteAsync(at("a"), Add);
+                    await world.World.DelayAsync(TimeSpan.FromSeconds(pause) + Flush);
+                    Exception? failure = await Record.ExceptionAsync(() => IncrementAsync(deferred));
+                    Assert.True(failure is null or TransactionConflictException, failure?.Message);
+                    await ahead;
+                    await behind;
+                    return failure is null;
+                }
+
+                async Task IncrementLaterAsync(SqlTransaction rival)
+                {
+                    await world.World.DelayAsync(TimeSpan.FromSeconds(hold));
+                    await IncrementAsync(rival);
+                }
+            }
+        );
+
+    [Theory]
     [InlineData("a")]
     [InlineData("b")]
     public void A_reader_that_is_mistaken_for_a_starving_writer_waits_and_blocks_only_briefly(string node) =>
         Play(
             async (world, at) =>
             {
-                TimeSpan brief = TransactionLock.EarlyTimeMax + (10 * Flush);
+                TimeSpan brief = ConflictHistory.EarlyTime + (10 * Flush);
                 await LoseFiveTimesAsync(at("a"), at(node));
 
                 SqlTransaction holder = await at("a").BeginAsync(Locking);
