@@ -25,7 +25,7 @@ internal sealed class ProgramNode : IAsyncDisposable
 
     private readonly ProgramOptions _options;
     private readonly PageStateMachine _machine;
-    private readonly DatabaseClaims _claims;
+    private readonly PathClaims _claims;
     private readonly ProgramFiles _files;
     private readonly StandbyDatabases _standby;
     private readonly ProgramHealth _health = new(TimeProvider.System);
@@ -46,7 +46,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     {
         _logger = logger;
         var fileSystems = new SharedFileSystems();
-        _claims = new DatabaseClaims(options.Databases, directory => fileSystems.FindName(directory) is not null);
+        _claims = new PathClaims(options, directory => fileSystems.FindName(directory) is not null);
         _files = new ProgramFiles(options.Databases, options.Home, MachineBoot.Read(), message =>
             Log.Warns(logger, message)
         );
@@ -97,7 +97,7 @@ internal sealed class ProgramNode : IAsyncDisposable
             await Task.Run(() => Supervisor.LastRun.End(options.Home), cancellation);
         }
 
-        // A node whose directories are in use must fail before it joins the cluster. The lasting lock follows later.
+        // A node whose directories can't be replicated must fail before it joins the cluster.
         new LinuxLocalTree(options.Roots.Where(static root => Directory.Exists(root.Path))).Dispose();
         var node = new ProgramNode(options, server.LoggerFactory?.CreateLogger("Graft") ?? NullLogger.Instance);
         try
@@ -116,13 +116,13 @@ internal sealed class ProgramNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await EndProgramAsync();
-        _claims.Dispose();
         _meter?.Dispose();
         _locator?.Dispose();
         await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _machine.DisposeAsync();
         _directories?.Dispose();
         _files.Dispose();
+        _claims.Dispose();
         _stop.Dispose();
     }
 
@@ -184,7 +184,8 @@ internal sealed class ProgramNode : IAsyncDisposable
                 _options.Home,
                 _machine.Tree,
                 _logger,
-                _options.Trash
+                _options.Trash,
+                _claims.Renew
             )
             {
                 IsLostEntry = index => _pages!.IsLost(new LogIndex(index)),

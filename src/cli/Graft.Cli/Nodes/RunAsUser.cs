@@ -1,3 +1,4 @@
+using Graft.Run;
 using Graft.Run.Supervisor;
 
 namespace Graft.Cli;
@@ -21,6 +22,7 @@ internal static class RunAsUser
             UserAccount account = UserAccount.Find(text);
             if (!UserSwitch.IsCurrent(account))
             {
+                CheckPaths(start.Unchanged!);
                 Switch(account, FindDirectories(start));
             }
         }
@@ -31,6 +33,22 @@ internal static class RunAsUser
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new FailureException(new Failure(FailureCode.Error, $"{Flag}: {exception.Message.TrimEnd('.')}"));
+        }
+    }
+
+    // The switch creates directories and changes their owners, which must not happen among another node's files. Lock
+    // files on network file systems are left to the node, because root may not be allowed to create them.
+    private static void CheckPaths(ProgramOptions program)
+    {
+        try
+        {
+            new PathClaims(program, isShared: static _ => false).Dispose();
+        }
+        catch (IOException conflict)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Error, "the node failed to start") { Facts = [conflict.Message] }
+            );
         }
     }
 

@@ -27,7 +27,7 @@ internal sealed class AsideFolder(string home, TimeProvider time, Action<string,
     // A file that lists the batches that may be pruned. Releases up to 0.5.0 promised to keep theirs.
     private readonly string _prunableList = Path.Join(home, "program-aside-prunable");
 
-    // Held while the folder is open, because LinuxLocalTree locks it exclusively.
+    // Held while the folder is open, so that pruning never overlaps with a move into the folder.
     private readonly Lock _gate = new();
 
     // The directory for the unconfirmed files of the current pass of the mirror, once it has found one.

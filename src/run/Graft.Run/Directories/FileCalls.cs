@@ -25,14 +25,6 @@ internal static unsafe class FileCalls
     internal const int NoSpace = 28;
     internal const int NotEmpty = 39;
 
-    // The commands F_OFD_GETLK and F_OFD_SETLK, and the lock types, of fcntl(2). The offset spells "Graft".
-    private const int TestLock = 36;
-    private const int SetLock = 37;
-    private const long SharedLock = 0;
-    private const long ExclusiveLock = 1;
-    private const long NoLock = 2;
-    private const long LockOffset = 0x4772616674;
-
     // F_GETFL and F_SETFL.
     private const int GetFlags = 3;
     private const int SetFlags = 4;
@@ -218,28 +210,6 @@ internal static unsafe class FileCalls
     }
 
     internal static int FlushFileSystem(int descriptor) => Call(Number.FlushFileSystem, descriptor);
-
-    /// <summary>
-    /// Takes a shared lock on one byte of a directory, and returns whether nobody else has it. Unlike flock, this can't
-    /// conflict with an application that locks its data directory.
-    /// </summary>
-    internal static bool TryLock(int directory, long offset = LockOffset)
-    {
-        long* range = stackalloc long[] { SharedLock, offset, 1, 0 };
-        Call(Number.FileControl, directory, SetLock, (nint)range);
-        range[0] = ExclusiveLock;
-        return Call(Number.FileControl, directory, TestLock, (nint)range) < 0 || (range[0] & 0xFFFF) == NoLock;
-    }
-
-    /// <summary>
-    /// Releases the locks of <see cref="TryLock"/>. Closing isn't enough, because a child process that is starting has
-    /// a copy of the descriptor until its exec (fcntl(2), "Open file description locks").
-    /// </summary>
-    internal static void Unlock(int directory)
-    {
-        long* range = stackalloc long[] { NoLock, 0, 0, 0 };
-        Call(Number.FileControl, directory, SetLock, (nint)range);
-    }
 
     internal static int CreateWatcher() => Call(Number.WatcherCreate, Linux.DoNotWait | Linux.CloseOnExecute);
 

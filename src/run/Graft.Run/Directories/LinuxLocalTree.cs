@@ -19,16 +19,19 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     private readonly Dictionary<TreePath, Root> _roots = [];
     private readonly SharedFileSystems? _shared;
     private readonly SynchronousFiles? _synchronous;
+    private readonly Action? _claim;
 
     // The paths that were found to be synchronous, and whether each is a directory.
     private readonly ConcurrentDictionary<TreePath, bool> _synchronousPaths = [];
 
-    /// <summary>Opens and locks the directories, and creates missing ones.</summary>
+    /// <summary>Opens the directories, and creates missing ones.</summary>
     /// <param name="roots">The directories.</param>
     /// <param name="isReplicated">Whether the directories must be suitable for replication.</param>
+    /// <param name="claim">Called before a root is opened or reopened. Throws if another node is using it.</param>
     /// <exception cref="IOException">A directory can't be used. The message gives the reason.</exception>
-    internal LinuxLocalTree(IEnumerable<ProgramRoot> roots, bool isReplicated = true)
+    internal LinuxLocalTree(IEnumerable<ProgramRoot> roots, bool isReplicated = true, Action? claim = null)
     {
+        _claim = claim;
         _shared = isReplicated ? new SharedFileSystems() : null;
         _synchronous = isReplicated ? new SynchronousFiles() : null;
         try
@@ -58,7 +61,6 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     {
         foreach (Root root in _roots.Values)
         {
-            FileCalls.Unlock(root.Descriptor);
             FileCalls.Close(root.Descriptor);
         }
 
@@ -349,13 +351,12 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
             throw new IOException($"Could not create the directory {path}. {exception.Message}", exception);
         }
 
+        _claim?.Invoke();
         int root = FileCalls.Open(FileCalls.WorkingDirectory, Encoding.UTF8.GetBytes(path), FileCalls.DirectoryOnly);
         string? problem =
-            root < 0 ? $"Could not open the directory {path}: {Linux.Describe(Linux.Error)}."
-            : CheckDirectory(root, () => path) is { } unsuitable ? unsuitable
-            : !FileCalls.TryLock(root)
-                ? $"Another Graft node is using the directory {path}. Each node needs its own copy of the directory."
-            : null;
+            root < 0
+                ? $"Could not open the directory {path}: {Linux.Describe(Linux.Error)}."
+                : CheckDirectory(root, () => path);
         if (problem is not null)
         {
             new Descriptor(root, IsOwned: true).Dispose();

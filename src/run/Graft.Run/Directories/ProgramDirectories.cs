@@ -45,6 +45,7 @@ internal sealed class ProgramDirectories : IDisposable
     /// <param name="tree">This node's replica.</param>
     /// <param name="logger">The node's logger.</param>
     /// <param name="trash">What the trash keeps, or null for the defaults.</param>
+    /// <param name="claim">Called before a root is opened or reopened. Throws if another node is using it.</param>
     /// <exception cref="IOException">A directory can't be used. The message gives the reason.</exception>
     internal ProgramDirectories(
         IReadOnlyList<ProgramRoot> roots,
@@ -52,12 +53,13 @@ internal sealed class ProgramDirectories : IDisposable
         string home,
         ITreeReader tree,
         ILogger logger,
-        TrashPolicy? trash = null
+        TrashPolicy? trash = null,
+        Action? claim = null
     )
     {
         (_roots, _logger) = (roots, logger);
         _aside = new AsideFolder(home, TimeProvider.System, Report);
-        _local = new LinuxLocalTree(roots) { Aside = _aside };
+        _local = new LinuxLocalTree(roots, claim: claim) { Aside = _aside };
         var patterns = ExcludePatterns.Parse(excludes);
         TreePath? data = ProgramRoot.FindTreePath(roots, PhysicalPath.Resolve(home)) is { } inside
             ? TreePath.Of(inside)

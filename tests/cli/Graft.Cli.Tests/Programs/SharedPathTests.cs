@@ -8,7 +8,7 @@ using Graft.Testing;
 
 namespace Graft.Cli.Tests;
 
-/// <summary>Tests nodes of <c>graft run</c> that name the same database file, directory or data directory.</summary>
+/// <summary>Tests nodes of <c>graft run</c> whose databases, directories or data directories overlap.</summary>
 [Trait("Tier", "All")]
 public sealed class SharedPathTests : IDisposable
 {
@@ -17,27 +17,35 @@ public sealed class SharedPathTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory]
-    [InlineData("database")]
-    [InlineData("directory")]
-    public async Task The_second_node_is_refused_before_it_creates_anything(string kind)
+    [InlineData("--database", "app.db", "--database", "app.db")]
+    [InlineData("--files", "site", "--files", "site")]
+    [InlineData("--files", "site", "--database", "site/db/app.db")]
+    [InlineData("--database", "site/db/app.db", "--files", "site")]
+    [InlineData("--files", "site", "--data", "site/node")]
+    [InlineData("--data", "site/node", "--files", "site")]
+    public async Task The_second_node_is_refused_before_it_creates_anything(
+        string firstOption,
+        string firstPath,
+        string option,
+        string path
+    )
     {
         Prerequisite.RequireLinuxX64();
-        string path = PathOf("shared");
-        await using (await StartAsync("first"))
+        await using (await StartAsync("first", firstOption, firstPath))
         {
-            IOException refusal = await Assert.ThrowsAsync<IOException>(() => StartAsync("second"));
+            IOException refusal = await Assert.ThrowsAsync<IOException>(() => StartAsync("second", option, path));
 
-            Assert.StartsWith(
-                $"Another Graft node is using the {kind} {path}.",
-                refusal.Message,
-                StringComparison.Ordinal
-            );
-            Assert.False(Directory.Exists(PathOf("second")));
+            Assert.StartsWith($"The {option} path {PathOf(path)} ", refusal.Message, StringComparison.Ordinal);
+            Assert.Contains(PathOf(firstPath), refusal.Message, StringComparison.Ordinal);
+            Assert.False(Directory.Exists(PathOf(option is "--data" ? path : "second")));
         }
 
-        await using ProgramNode successor = await StartAsync("second");
+        await using ProgramNode successor = await StartAsync("second", option, path);
 
-        Task<ProgramNode> StartAsync(string name) => StartNodeAsync(name, kind, path);
+        Task<ProgramNode> StartAsync(string name, string flag, string value) =>
+            flag is "--data"
+                ? StartNodeAsync(value, "--database", PathOf($"{name}.db"))
+                : StartNodeAsync(name, flag, PathOf(value));
     }
 
     [Fact]
@@ -45,7 +53,7 @@ public sealed class SharedPathTests : IDisposable
     {
         Prerequisite.RequireLinuxX64();
         Prerequisite.RequireProgram("prlimit");
-        await using ProgramNode first = await StartNodeAsync("data", "database", PathOf("first.db"));
+        await using ProgramNode first = await StartNodeAsync("data", "--database", PathOf("first.db"));
         var start = new ProcessStartInfo("prlimit", [$"--rss={new RunMark(PathOf("data")).Value}", "cat"])
         {
             UseShellExecute = false,
@@ -56,7 +64,7 @@ public sealed class SharedPathTests : IDisposable
         Assert.Equal("started", await EchoAsync("started"));
 
         StorageRefusedException refusal = await Assert.ThrowsAsync<StorageRefusedException>(() =>
-            StartNodeAsync("data", "database", PathOf("second.db"))
+            StartNodeAsync("data", "--database", PathOf("second.db"))
         );
 
         Assert.StartsWith("The data directory is in use", refusal.Message, StringComparison.Ordinal);
@@ -70,7 +78,7 @@ public sealed class SharedPathTests : IDisposable
         }
     }
 
-    private Task<ProgramNode> StartNodeAsync(string name, string kind, string path) =>
+    private Task<ProgramNode> StartNodeAsync(string name, string option, string path) =>
         ProgramNode.StartAsync(
             new ServerOptions
             {
@@ -82,8 +90,8 @@ public sealed class SharedPathTests : IDisposable
             new ProgramOptions
             {
                 Command = ["site"],
-                Databases = kind is "database" ? [new ProgramDatabase("shared", path)] : [],
-                Roots = kind is "directory" ? [new ProgramRoot("shared", path)] : [],
+                Databases = option is "--database" ? [new ProgramDatabase("shared", path)] : [],
+                Roots = option is "--files" ? [new ProgramRoot("shared", path)] : [],
                 Machines = [],
                 Supervisor = ["false"],
                 Home = PathOf(name),

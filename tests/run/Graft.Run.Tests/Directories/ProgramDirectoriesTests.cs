@@ -5,7 +5,6 @@ using Graft.Consensus;
 using Graft.Run.Files;
 using Graft.Run.Files.Tests;
 using Graft.Swarm;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Graft.Run.Tests.Directories;
 
@@ -496,13 +495,18 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Two_nodes_cannot_share_a_directory()
+    public void A_directory_that_replaces_a_root_is_used_only_after_it_is_claimed()
     {
-        IOException refusal = Assert.Throws<IOException>(() =>
-            new ProgramDirectories([_first.Root], [], _second.Home, _log.Machine.Tree, NullLogger.Instance)
+        bool isFree = true;
+        using var tree = new LinuxLocalTree([_first.Root], claim: () =>
+            _ = isFree ? 0 : throw new IOException("in use")
         );
+        Directory.Move(_first.Root.Path, _first.Root.Path + ".old");
 
-        Assert.StartsWith("Another Graft node is using the directory", refusal.Message, StringComparison.Ordinal);
+        isFree = false;
+        Assert.Equal("in use", Assert.Throws<IOException>(() => tree.Reopen()).Message);
+        isFree = true;
+        Assert.True(tree.Reopen());
     }
 
     private static byte[] Draw(int length)
