@@ -42,6 +42,22 @@ public sealed class RunAsTests : IDisposable
         Assert.Contains("chown -R 4000:4001", output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_node_among_the_files_of_another_is_refused_before_it_creates_directories()
+    {
+        string address = $"{FreePorts.Reserve()}";
+        await using var other = new ProgramMachine(
+            _root,
+            ["run", "-c", address, "--data", "other", "--files", "volume", "--", "sleep", "600"]
+        );
+        other.Start();
+        await Poll.UntilAsync(() => Directory.Exists(Path.Join(_root, "other")), () => other.Said);
+
+        await RunAsync("true", until: "the node failed to start");
+
+        Assert.False(Directory.Exists(Path.Join(_root, "data")));
+    }
+
     private async Task<string> RunAsync(string script, string until)
     {
         string node = $"{FreePorts.Reserve()}";
