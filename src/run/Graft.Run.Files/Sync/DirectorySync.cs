@@ -453,7 +453,10 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
             arriving = _arrivals.Sum(static arrival => arrival.Size) + (_staging?.Size ?? 0);
         }
 
-        return Math.Max(0, arriving + Unpublished.MeasureGrowth() - _round.StoredBytes);
+        // A publication during the scan resets the stored bytes, although the scan may have counted its files.
+        long stored = _round.StoredBytes;
+        long growth = Unpublished.MeasureGrowth();
+        return Math.Max(0, arriving + growth - Math.Max(stored, _round.StoredBytes));
     }
 
     // Returns why replication has stopped, or null.

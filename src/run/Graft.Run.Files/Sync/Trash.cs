@@ -38,6 +38,7 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     private ulong _index = run.Number;
     private long _retryAt = long.MinValue;
     private long _warnAt = long.MinValue;
+    private long _countAt = long.MinValue;
 
     // The timestamp until which the run's latest deletion is recent. The trash may be off, or have expired the entry.
     private long _recentUntil = long.MinValue;
@@ -178,8 +179,20 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
         {
             long excess =
                 tree.TotalBytes - Math.Min((_peaks.Read().Bytes + capacity) / 2, capacity - (capacity / Parts));
-            bool helps = excess > 0 && tree.TotalBytes - tree.TrashSize.Bytes + CountUnstagedBytes() <= capacity;
-            await TryExpireEarlyAsync(helps ? SelectOldest((freed, _) => freed.Bytes < excess) : [], SpaceReason);
+            if (excess <= 0 || time.GetTimestamp() < Volatile.Read(ref _countAt))
+            {
+                return;
+            }
+
+            if (tree.TotalBytes - tree.TrashSize.Bytes + CountUnstagedBytes() <= capacity)
+            {
+                await TryExpireEarlyAsync(SelectOldest((freed, _) => freed.Bytes < excess), SpaceReason);
+            }
+            else
+            {
+                // This lasts until an operator acts, and each count scans the changed files.
+                Volatile.Write(ref _countAt, After(RetryPause));
+            }
         }
     }
 
@@ -188,7 +201,11 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     internal async ValueTask<bool> FreeForCommandAsync(SpaceShortage shortage) =>
         shortage.Bytes > 0
         && shortage.Bytes <= tree.TrashSize.Bytes
-        && shortage.Bytes + CountUnstagedBytes() - shortage.BatchBytes <= tree.TrashSize.Bytes
+        && (
+            // A transaction knows its final size, and doesn't wait for the files that changed after it began.
+            shortage.BatchBytes == 0
+            || shortage.Bytes + CountUnstagedBytes() - shortage.BatchBytes <= tree.TrashSize.Bytes
+        )
         && await FreeSpaceAsync(shortage.Bytes);
 
     /// <summary>Deletes the oldest folders, until a number of bytes is freed.</summary>

@@ -193,7 +193,7 @@ public sealed partial class DirectorySyncTests
     }
 
     [Theory]
-    // The disk has room for 4 units, and the trash has 10.
+    // The disk has space for 4 units, and the trash has 10.
     [InlineData(1, 8, 6)]
     [InlineData(1, 14, 0)]
     [InlineData(1, 15, 10)]
@@ -240,6 +240,19 @@ public sealed partial class DirectorySyncTests
         string? failure = await TryCommitAsync();
 
         Assert.Equal((units == 14, kept), (failure is null, ListTrash().Length));
+    }
+
+    [Theory]
+    [InlineData(0, 9)]
+    [InlineData(100, 10)]
+    public async Task A_file_that_cannot_fit_keeps_the_trash_from_batches_but_not_transactions(int batch, int kept)
+    {
+        await FillTrashAsync();
+        WriteUnits(_files.Root, 15, "video");
+
+        bool isFreed = await _run.FreeSpace!(new SpaceShortage(Unit, batch));
+
+        Assert.Equal((kept < 10, kept), (isFreed, ListTrash().Length));
     }
 
     [Fact]
