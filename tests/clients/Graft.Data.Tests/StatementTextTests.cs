@@ -67,6 +67,7 @@ public sealed class StatementTextTests
     [InlineData("SELECT b FROM (SELECT a IN (*) FROM t)", false)]
     [InlineData("DELETE FROM t WHERE a IN (*) RETURNING @p1", false)]
     [InlineData("DELETE FROM t WHERE a IN (*, ?1)", false)]
+    [InlineData("INSERT INTO t SELECT \"@p1\" FROM (SELECT *)", false)]
     public void Many_parameters_become_positional_unless_a_column_could_be_named_after_one(string sql, bool isRewritten)
     {
         string named = WithList(string.Join(", ", Enumerable.Range(0, 300).Select(static i => $"@p{i}")));

@@ -44,6 +44,8 @@ internal sealed class StatementText
                 numbers.TryAdd(Encoding.UTF8.GetString(tokens.Text), numbers.Count + 1);
             }
 
+            // In a write, such a column of a subquery can only be used through its quoted name.
+            needsNames |= tokens.Kind == SqlTokenKind.Name && tokens.Text.ContainsAny("@:$"u8);
             followsDistinct = tokens.Is("DISTINCT"u8);
         }
 
