@@ -24,6 +24,9 @@ internal readonly record struct RemoteCall(
     /// <summary>The maximum size of a body. The rest of a native call is left for the headers.</summary>
     internal const int BodyBytesMax = WireLimits.CallBodyBytesMax - 1024;
 
+    /// <summary>The start of the error message for an unknown kind, which clients match.</summary>
+    internal const string UnknownKind = "Expected a transaction call of a known kind";
+
     private const byte ReadOnly = 1;
     private const byte ForeignKeysOff = 2;
     private const byte TakesWriteLock = 4;
@@ -73,10 +76,7 @@ internal readonly record struct RemoteCall(
         reader.ExpectEnd();
         return kind is >= RemoteCallKind.Begin and <= RemoteCallKind.Piece
             ? call
-            : throw new SqlFormatException(
-                $"Expected a transaction call of a known kind, found kind {(byte)kind}.",
-                isUnknown: true
-            );
+            : throw new SqlFormatException($"{UnknownKind}, found kind {(byte)kind}.", isUnknown: true);
     }
 
     /// <summary>Encodes the body of <see cref="RemoteCallKind.Begin"/>.</summary>

@@ -449,11 +449,11 @@ internal sealed class RemoteTransaction : ITransactionHost
             throw TransactionRefusedException.Of(WhyBroken!);
         }
         catch (GraftException exception)
-            when ((kind, exception)
-                    is
-                        (RemoteCallKind.Prepare, RejectedException { Reason: RejectReason.TooLarge })
-                        or
-                        (RemoteCallKind.Piece, QueryFailedException)
+            when ((kind, exception) is (RemoteCallKind.Prepare, RejectedException { Reason: RejectReason.TooLarge })
+                || (
+                    kind is RemoteCallKind.Piece
+                    && exception.Message.Contains(RemoteCall.UnknownKind, StringComparison.Ordinal)
+                )
             )
         {
             // Only a node of release 0.6.0 rejects pieces, or can't return a large commit.
