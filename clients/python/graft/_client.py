@@ -3,7 +3,9 @@
 import copy
 import os
 import sqlite3
+from collections.abc import Callable
 from contextlib import suppress
+from typing import NamedTuple
 
 from ._errors import CANTOPEN, Key, NodeError, RefusedError, sqlite_error, transaction_lost
 from ._frames import DONE, EXECUTE, LEADER, OUTCOME, RESENT, Frame
@@ -11,6 +13,15 @@ from ._nodes import Nodes
 from ._stream import Request, Stream
 from ._target import Target
 from ._waits import sleep
+
+
+class SentRequest(NamedTuple):
+    """A request whose response an event loop can wait for."""
+
+    request: Request
+    descriptor: int
+    has_success: Callable[[], bool]
+    """Whether the request can now be completed without a wait."""
 
 
 class Client:
@@ -55,6 +66,12 @@ class Client:
         if self.stream.request:
             self._nodes.disconnect()
             self.stream.abandon(self.stream.request, "its last request was interrupted")
+
+    def send_early(self, request: Request) -> SentRequest | None:
+        """Sends a request if that needs no wait. The next call must be `run` with this request, or `recover`."""
+        if (transport := self._nodes.ready_transport) is None:
+            return None
+        return SentRequest(request, transport.send_early(self.stream.start(request)), transport.has_success)
 
     def run(self, request: Request) -> Frame:
         """Returns the response of a request, or raises its error."""
@@ -111,7 +128,7 @@ class Client:
 def _complete(stream: Stream, nodes: Nodes, request: Request) -> Frame | None:
     """Sends a request until its outcome is known. Returns its result, or None if it has an `error`."""
     try:
-        frame = stream.start(request)
+        frame = stream.encode(request) if stream.request is request else stream.start(request)
         while True:
             try:
                 # A closed socket has lost its transaction anyway, and only a key can have an unknown outcome.

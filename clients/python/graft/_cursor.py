@@ -10,10 +10,11 @@ from typing import TYPE_CHECKING, Any, TypeVar
 from ._frames import RESULT_LOST, Frame
 from ._rows import Description, RowReader, join_rows, plain_reader
 from ._spool import Spool
-from ._statement import parse
-from ._values import Value, bind
+from ._statement import Statement, parse
+from ._values import Value, are_small, bind
 
 if TYPE_CHECKING:
+    from ._client import SentRequest
     from ._connection import Connection
     from ._executor import Executor
 
@@ -21,6 +22,9 @@ _Cursor = TypeVar("_Cursor", bound="Cursor")
 
 _NO_ROWS: Iterator[tuple[Value, ...]] = iter(())
 _RECURSION = "Recursive use of cursors not allowed."
+
+# With small values, such a statement fits in a socket's buffer.
+_EARLY_LENGTH_MAX = 8192
 
 # One column with a name of 19 bytes, and two empty attributes.
 _LAST_ROWID_COLUMNS = b"\x01\x13last_insert_rowid()\0\0"
@@ -71,17 +75,8 @@ class Cursor:
 
         if response is None:
             self.lastrowid = self.lastrowid if statement.is_empty else executor.last_rowid
-            return self
-        self.lastrowid = response.last_rowid
-        if statement.is_dml:
-            if response.flags & RESULT_LOST:
-                self.lastrowid = None
-            else:
-                self.rowcount = response.changes
-        if columns := response.columns:
-            reader = self._open_result(columns, response.spool)
-            if response.spool is None:
-                self._rows, self._needs_conversion = reader.decode(response)
+        else:
+            self._accept(statement, response)
         return self
 
     def executemany(self: _Cursor, sql: str, parameters: Iterable[Any], /) -> _Cursor:
@@ -106,19 +101,10 @@ class Cursor:
 
     def fetchmany(self, size: int | None = None) -> list[Any]:
         size = self.arraysize if size is None else size
-        self._check()
-        return list(islice(self, size if size >= 0 else None))
+        return self._fetch(size if size >= 0 else None)
 
     def fetchall(self) -> list[Any]:
-        self._check()
-        if self.row_factory is not None or self.connection.text_factory is not str:
-            return list(self)
-        rows: list[Any] = []
-        while not self._needs_conversion:
-            rows += self._rows
-            if self._spool is None or not self._load_frame():
-                return rows
-        return rows + list(self)
+        return self._fetch(None)
 
     def close(self) -> None:
         if not self._is_initialized or not self._is_closed:
@@ -149,6 +135,52 @@ class Cursor:
             finally:
                 self._is_busy = False
         return row if self.row_factory is None else reader.create(self.row_factory, self, row)
+
+    def _send_early(self, sql: str, parameters: Any) -> tuple[SentRequest, Callable[[], None]] | None:
+        """Begins an `execute` if that needs no wait. Returns the request, and the function that does the rest."""
+        executor = self._check()
+        self.description, self.rowcount, self._rows, self._spool = None, -1, _NO_ROWS, None
+        if type(sql) is not str or len(sql) > _EARLY_LENGTH_MAX or not are_small(parameters):
+            return None
+        statement = parse(sql)
+        if statement.parameters is None and isinstance(parameters, dict):
+            return None
+        if (sent := executor.send_early(statement, *bind(parameters, statement.parameters))) is None:
+            return None
+        return sent, lambda: self._accept(statement, executor.complete(statement, sent.request))
+
+    def _accept(self, statement: Statement, response: Frame) -> None:
+        self.lastrowid = response.last_rowid
+        if statement.is_dml:
+            if response.flags & RESULT_LOST:
+                self.lastrowid = None
+            else:
+                self.rowcount = response.changes
+        if columns := response.columns:
+            reader = self._open_result(columns, response.spool)
+            if response.spool is None:
+                self._rows, self._needs_conversion = reader.decode(response)
+
+    def _fetch(self, limit: int | None) -> list[Any]:
+        """Without a factory, takes the rows of a frame together, which is much faster than `__next__`."""
+        self._check()
+        if self.row_factory is not None or self.connection.text_factory is not str:
+            return list(islice(self, limit))
+        rows: list[Any] = []
+        while True:
+            taken = self._rows if limit is None else islice(self._rows, limit - len(rows))
+            if self._needs_conversion and self._reader:
+                try:
+                    self._is_busy = True
+                    rows += [self._reader.convert(row, str) for row in taken]
+                finally:
+                    self._is_busy = False
+                # A converter may have closed the connection.
+                self._check()
+            else:
+                rows += taken
+            if len(rows) == limit or self._spool is None or not self._load_frame():
+                return rows
 
     def _fetch_last_rowid(self) -> Any:
         """Returns the row of `SELECT last_insert_rowid()`, without a request that could fail after the write."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from itertools import accumulate, pairwise
 from typing import Any, TypeVar, cast
 
-from ._client import Client
+from ._client import Client, SentRequest
 from ._errors import (
     BUSY,
     CONSTRAINT_FOREIGNKEY,
@@ -109,7 +109,9 @@ def _exclusive(method: _Method) -> _Method:
                 )
             try:
                 turn.is_taken = True
-                if self._stream.request is not None or self._client.process != process:
+                # An incomplete request was interrupted, unless the method is going to complete it.
+                request = self._stream.request
+                if (request is not None and request not in arguments) or self._client.process != process:
                     self._client.recover()
                 return method(self, *arguments)
             finally:
@@ -185,29 +187,31 @@ class Executor:
         """Returns None if the statement is empty or a rollback."""
         if self._pending is not None:
             self._flush()
-        stream = self._stream
         if statement.is_empty:
             return None
-        if statement.is_rollback and stream.in_transaction:
+        if statement.is_rollback and self._stream.in_transaction:
             self._rollback()
             return None
 
-        if stream.transaction:
-            begin, may_commit = 0, statement.commits
-        else:
-            begin = self._begin_before(statement)
-            may_commit = statement.commits if begin else statement.writes
+        request = self._create_request(statement, count, values)
         if self.trace is not None:
             self._trace(statement.sql)
-        try:
-            response = self._client.run(Request(EXECUTE, statement.encoded, begin, may_commit, 1, count, values))
-        except sqlite3.InterfaceError as error:
-            if code_of(error) == RANGE and is_drivers(error) and (expected := len(self._describe(statement))) != count:
-                raise wrong_count(expected, count) from None
-            raise
-        if response.flags & RESULT_LOST and statement.may_have_returning:
-            raise sqlite3.DatabaseError(_ROWS_LOST)
-        return response
+        return self._run_statement(statement, request)
+
+    @_exclusive
+    def send_early(self, statement: Statement, count: int, values: bytes) -> SentRequest | None:
+        """Sends a statement if that needs no wait and no callback. `complete` then takes the place of `execute`.
+
+        A statement that may commit isn't sent, so giving up the request never leaves an unknown outcome.
+        """
+        if self._pending or self.trace is not None or statement.is_empty or statement.is_rollback:
+            return None
+        request = self._create_request(statement, count, values)
+        return None if request.may_commit else self._client.send_early(request)
+
+    @_exclusive
+    def complete(self, statement: Statement, request: Request) -> Frame:
+        return self._run_statement(statement, request)
 
     def execute_many(self, statement: Statement, parameters: Iterable[Any], responses: list[Frame] | None) -> int:
         """Returns the number of changed rows. As in `sqlite3`, the rows before a failed one remain.
@@ -315,6 +319,26 @@ class Executor:
     def _begin(self, statement: Statement) -> None:
         self._flush()
         self._send_begin(statement)
+
+    def _create_request(self, statement: Statement, count: int, values: bytes) -> Request:
+        if self._stream.transaction:
+            begin, may_commit = 0, statement.commits
+        else:
+            begin = self._begin_before(statement)
+            may_commit = statement.commits if begin else statement.writes
+        return Request(EXECUTE, statement.encoded, begin, may_commit, 1, count, values)
+
+    def _run_statement(self, statement: Statement, request: Request) -> Frame:
+        count = request.width
+        try:
+            response = self._client.run(request)
+        except sqlite3.InterfaceError as error:
+            if code_of(error) == RANGE and is_drivers(error) and (expected := len(self._describe(statement))) != count:
+                raise wrong_count(expected, count) from None
+            raise
+        if response.flags & RESULT_LOST and statement.may_have_returning:
+            raise sqlite3.DatabaseError(_ROWS_LOST)
+        return response
 
     def _run_batches(self, batch: _Batch, items: Iterable[Any]) -> None:
         names = batch.statement.parameters

@@ -65,6 +65,12 @@ class Nodes:
         """A transaction ends with its socket, unless a `POST` began it."""
         return self._transport is not None or self._has_posted
 
+    @property
+    def ready_transport(self) -> Transport | None:
+        """The upgraded socket that the next `exchange` will use, if it is already open."""
+        transport = self._transport
+        return transport if transport and transport.is_upgraded and transport.is_reusable() else None
+
     def copy(self) -> "Nodes":
         """Returns a link to the same database with a socket of its own."""
         other = copy.copy(self)

@@ -18,20 +18,13 @@ class RowReader:
     """Decodes and converts the rows of a result."""
 
     def __init__(self, columns: bytes, detect_types: int) -> None:
-        self._width, at = read_varint(columns, 0)
-        texts = []
-        for _ in range(3 * self._width):
-            size, at = read_varint(columns, at)
-            texts.append(columns[at : at + size].decode(errors="replace"))
-            at += size
-        self._names = tuple(texts[::3])
-        self._converters = [
-            _find_converter(*column, detect_types) for column in zip(self._names, texts[1::3], strict=True)
-        ]
-        self._has_converters = any(self._converters)
-        if detect_types & sqlite3.PARSE_COLNAMES:
-            self._names = tuple(re.split(r" ?\[", name)[0] for name in self._names)
-        self.description: Description = tuple((name, None, None, None, None, None, None) for name in self._names)
+        self._names, self.description, types = _parse_columns(columns, detect_types)
+        self._width = len(self._names)
+        find = sqlite3.converters.get
+        self._converters = {
+            column: converter for column, names in enumerate(types) for converter in filter(None, map(find, names))
+        }
+        self._has_converters = bool(self._converters)
 
     def decode(self, frame: Frame) -> tuple[Iterator[tuple[Value, ...]], bool]:
         """Returns the rows of a frame, and whether they need `convert` even with the default text factory."""
@@ -41,7 +34,11 @@ class RowReader:
         return zip(*[iter(values)] * self._width), self._has_converters or not is_valid  # noqa: B905
 
     def convert(self, row: tuple[Value, ...], text_factory: Callable[[bytes], Any]) -> tuple[Any, ...]:
-        return tuple(self._convert(column, value, text_factory) for column, value in enumerate(row))
+        values = list(row)
+        is_text_ready = text_factory is str and bytearray not in map(type, row)
+        for column in self._converters if is_text_ready else range(self._width):
+            values[column] = self._convert(column, row[column], text_factory)
+        return tuple(values)
 
     def create(self, row_factory: Any, cursor: object, row: tuple[Any, ...]) -> Any:
         """Calls a row factory. `sqlite3.Row` accepts only a cursor of `sqlite3`, from which it reads the names."""
@@ -50,7 +47,7 @@ class RowReader:
         return row_factory(cursor, row)
 
     def _convert(self, column: int, value: Value, text_factory: Callable[[bytes], Any]) -> Any:
-        converter = self._converters[column]
+        converter = self._converters.get(column)
         if value is None or (converter is None and not isinstance(value, str | bytearray)):
             return value
 
@@ -92,6 +89,8 @@ def _frames_of(response: Frame) -> list[Frame]:
 
 
 def _to_bytes(value: str | float | bytes | bytearray) -> bytes:
+    if isinstance(value, str):
+        return value.encode()
     if isinstance(value, float):
         # SQLite formats floats unlike Python, and its number of digits depends on its version.
         with closing(sqlite3.connect(":memory:")) as local:
@@ -99,13 +98,27 @@ def _to_bytes(value: str | float | bytes | bytearray) -> bytes:
     return bytes(value) if isinstance(value, bytes | bytearray) else str(value).encode()
 
 
-def _find_converter(name: str, declared: str, detect_types: int) -> Callable[[bytes], Any] | None:
+@lru_cache(maxsize=128)
+def _parse_columns(columns: bytes, detect_types: int) -> tuple[tuple[str, ...], Description, list[list[str]]]:
+    """Returns the names, the description, and the types under which each column may have a converter."""
+    width, at = read_varint(columns, 0)
+    texts = []
+    for _ in range(3 * width):
+        size, at = read_varint(columns, at)
+        texts.append(columns[at : at + size].decode(errors="replace"))
+        at += size
+    names = tuple(texts[::3])
+    types = [_find_types(*column, detect_types) for column in zip(names, texts[1::3], strict=True)]
+    if detect_types & sqlite3.PARSE_COLNAMES:
+        names = tuple(re.split(r" ?\[", name)[0] for name in names)
+    return names, tuple((name, None, None, None, None, None, None) for name in names), types
+
+
+def _find_types(name: str, declared: str, detect_types: int) -> list[str]:
+    """The last type that has a converter applies."""
+    types = [re.split(r"[ (]", declared)[0].upper()] if detect_types & sqlite3.PARSE_DECLTYPES and declared else []
     hint = re.search(r"\[([^\[\]]*)\]", name) if detect_types & sqlite3.PARSE_COLNAMES else None
-    if hint and (converter := sqlite3.converters.get(hint[1].upper())):
-        return converter
-    if detect_types & sqlite3.PARSE_DECLTYPES and declared:
-        return sqlite3.converters.get(re.split(r"[ (]", declared)[0].upper())
-    return None
+    return [*types, hint[1].upper()] if hint else types
 
 
 @lru_cache(maxsize=128)

@@ -68,6 +68,14 @@ class Socket:
         """Closes the descriptor without a shutdown, so a forked child doesn't affect its parent's connection."""
         self._socket.close()
 
+    def fileno(self) -> int:
+        return self._socket.fileno()
+
+    def send_some(self, data: bytes) -> int:
+        """Returns the number of bytes that could be sent without a wait."""
+        sent = self._attempt(_WRITE, self._socket.send, data)
+        return 0 if isinstance(sent, _Blocked) else sent
+
     def send(self, data: bytes) -> None:
         sent = self._attempt(_WRITE, self._socket.send, data)
         if sent == len(data):

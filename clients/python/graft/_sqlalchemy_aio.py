@@ -94,7 +94,7 @@ class _Cursor:
         return self._cursor.rowcount
 
     def execute(self, sql: str, parameters: Any = ()) -> None:
-        self._run(self._cursor.execute, sql, parameters)
+        self._rows = _await(self._connection._driver._execute(self._cursor, sql, parameters, self._buffer))
 
     def executemany(self, sql: str, parameters: Any) -> None:
         self._run(self._cursor.executemany, sql, parameters)
@@ -124,13 +124,14 @@ class _Cursor:
         self._run(self._cursor._executemany_returning, sql, parameters)
 
     def _run(self, method: Callable[[str, Any], object], sql: str, parameters: Any) -> None:
-        cursor, is_buffered = self._cursor, self._rows is not None
-
         def run() -> Iterator[Any] | None:
             method(sql, parameters)
-            return iter(cursor.fetchall()) if is_buffered else None
+            return self._buffer()
 
         self._rows = self._connection.run(run)
+
+    def _buffer(self) -> Iterator[Any] | None:
+        return None if self._rows is None else iter(self._cursor.fetchall())
 
 
 class _ExecutionContext(SQLiteExecutionContext):

@@ -1,6 +1,7 @@
 """Carries frames to one node, on an upgraded socket or in the bodies of `POST` requests."""
 
 import ssl
+from contextlib import suppress
 
 from . import _socket
 from ._errors import NetworkError
@@ -46,6 +47,9 @@ class Transport:
         self._tls = tls
         self._headers = headers
         self._will_close = False
+        self.unsent: bytes | None = None
+        """The rest of the request that `send_early` has begun."""
+        self._received: bytes | None = None
         self._socket: Socket = _socket.connect([address] if address else _socket.resolve(*host), tls, host.name)
 
     def close(self) -> None:
@@ -53,7 +57,7 @@ class Transport:
 
     def is_reusable(self) -> bool:
         """Whether the peer has kept the idle connection open. Otherwise a request would have an unknown outcome."""
-        return not (self._will_close or self._socket.poll_input(0))
+        return self.unsent is not None or not (self._will_close or self._socket.poll_input(0))
 
     def upgrade(self) -> None:
         """Switches the socket to frames, or raises `StatusError`."""
@@ -63,12 +67,33 @@ class Transport:
             raise StatusError(reply)
         self.response_headers, self.is_upgraded = reply.headers, True
 
+    def send_early(self, frame: bytes) -> int:
+        """Begins an `exchange` on an upgraded socket, without a wait. Returns the descriptor for the response."""
+        self.unsent = frame
+        # The exchange then fails in the same way.
+        with suppress(NetworkError):
+            self.unsent = frame[self._socket.send_some(frame) :]
+        return self._socket.fileno()
+
+    def has_success(self) -> bool:
+        """Whether the request of `send_early` has succeeded, so that `exchange` won't wait."""
+        if self._received is None:
+            try:
+                self._received = self._socket.receive(0)
+            except NetworkError:
+                self._received = b""
+        return self.unsent == b"" and parse_success(self._received or b"") is not None
+
     def exchange(self, frame: bytes) -> Frame:
         """Sends a request. The response can take any time, as long as the node shows that it is alive."""
         if not self.is_upgraded:
             return self._post(frame)
-        self._socket.send(frame)
-        data = self._socket.receive(NODE_TIMEOUT + min(len(frame), _BUFFERED_BYTES_MAX) / UPLOAD_RATE)
+        unsent, data = frame if self.unsent is None else self.unsent, self._received
+        self.unsent = self._received = None
+        if unsent:
+            self._socket.send(unsent)
+        if data is None:
+            data = self._socket.receive(NODE_TIMEOUT + min(len(frame), _BUFFERED_BYTES_MAX) / UPLOAD_RATE)
         if data is None:
             raise NetworkError("timed out")
         if (response := parse_success(data)) is None:

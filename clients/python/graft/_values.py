@@ -2,6 +2,7 @@
 
 import sqlite3
 import struct
+import sys
 from collections.abc import Iterable, Iterator
 from io import BytesIO
 from itertools import islice, repeat
@@ -18,6 +19,8 @@ _INTEGER_MIN, _INTEGER_MAX = -(2**63), 2**63 - 1
 _pack_integer, _pack_real = struct.Struct("<Bq").pack, struct.Struct("<Bd").pack
 _read_integer, _read_real = struct.Struct("<xq").unpack_from, struct.Struct("<xd").unpack_from
 _SHORT_TEXT_PREFIXES = [bytes((_TEXT, size)) for size in range(128)]
+
+_SMALL_COUNT_MAX, _SMALL_BYTES_MAX = 200, 8192
 
 _NATIVE = frozenset({int, float, str, bytes, type(None)})
 _ADAPTERS: dict[Any, Any] = sqlite3.adapters
@@ -53,6 +56,14 @@ def bind(parameters: Any, names: tuple[str | None, ...] | None) -> tuple[int, by
         else:
             parts.append(_encode(value, len(parts) + 1))
     return count, b"".join(parts)
+
+
+def are_small(parameters: Any) -> bool:
+    """Whether `bind` is quick, because the values are few, short, and of types that need no adapter."""
+    if type(parameters) not in (tuple, list, dict) or len(parameters) > _SMALL_COUNT_MAX:
+        return False
+    values = parameters.values() if type(parameters) is dict else parameters
+    return _NATIVE.issuperset(map(type, values)) and sum(map(sys.getsizeof, values)) <= _SMALL_BYTES_MAX
 
 
 def wrong_count(expected: int, supplied: int) -> sqlite3.Error:

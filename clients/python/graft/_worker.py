@@ -1,4 +1,8 @@
-"""Runs the blocking calls of an asyncio connection on a thread, and records what became of a canceled one."""
+"""Runs the blocking calls of an asyncio connection on a thread, and records what became of a canceled one.
+
+Switching to the thread and back takes longer than a short statement. The event loop therefore sends such a statement
+itself, and completes it if its whole result arrives soon. In any other case, the thread continues the call.
+"""
 
 import asyncio
 import os
@@ -6,12 +10,20 @@ import sqlite3
 import threading
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from queue import SimpleQueue
-from typing import Any
+from typing import Any, TypeAlias
 
+from ._client import SentRequest
 from ._errors import ERROR, INTERRUPT, PartialWriteError, UnknownOutcomeError, sqlite_error, with_code
 from ._executor import Executor
 from ._waits import Interrupted, allow_interruption
+
+# The thread continues a call after this many seconds, because only it detects a frozen node.
+_LOOP_WAIT_SECONDS = 0.1
+
+Sender: TypeAlias = Callable[[], tuple[SentRequest, Callable[[], object]] | None]
+"""Begins a call if that needs no wait. Returns its request, and the function that does the rest."""
 
 
 class Call:
@@ -20,6 +32,7 @@ class Call:
     result: Any = None
     error: BaseException | None = None
     future: asyncio.Future[None] | None = None
+    sent: SentRequest | None = None
     is_finished = False
     is_interrupted = False
     _is_canceled = False
@@ -48,6 +61,11 @@ class Call:
         """Whether the call was canceled, and the transaction that it left open hasn't been aborted yet."""
         return self._is_canceled and self._left_transaction_open and self._executor is not None
 
+    def send(self, sender: Sender) -> SentRequest | None:
+        if begun := sender():
+            self.sent, self._function = begun
+        return self.sent
+
     def run(self) -> None:
         executor = self._executor
         commits = executor.commits if executor else 0
@@ -56,7 +74,8 @@ class Call:
             self._seen_commits = 0
         self._check_for_other_commits()
         try:
-            if self.is_interrupted:
+            # A request that was sent must be canceled on the server, which its first wait does.
+            if self.is_interrupted and self.sent is None:
                 raise Interrupted
             self.result = self._function()
         except BaseException as error:
@@ -66,7 +85,7 @@ class Call:
             self._seen_commits = executor.transaction_commits
             self._left_transaction_open = executor.has_begun
         # The function may refer to a canceled call, and so to its result.
-        self._function, self.is_finished = bool, True
+        self._function, self.sent, self.is_finished = bool, None, True
 
     def cancel(self) -> None:
         self._is_canceled, self.is_interrupted = True, self.is_interruptible
@@ -129,10 +148,43 @@ class CanceledCallError(Exception):
         return self.call.is_finished and (self._clean_up.is_finished or not self.call.needs_clean_up)
 
 
+class _Watch:
+    """Calls a function once, when a socket has input or the event loop has waited long enough."""
+
+    def __init__(self, loop: asyncio.AbstractEventLoop, descriptor: int, callback: Callable[[], None]) -> None:
+        self._loop = loop
+        # The thread may close the socket at any time, and another one may then get its number.
+        self._descriptor = os.dup(descriptor)
+        self._timer = loop.call_later(_LOOP_WAIT_SECONDS, self._fire, callback)
+        try:
+            loop.add_reader(self._descriptor, self._fire, callback)
+        except BaseException:
+            self._timer.cancel()
+            os.close(self._descriptor)
+            raise
+
+    def close(self) -> None:
+        if (descriptor := self._descriptor) >= 0:
+            self._descriptor = -1
+            self._timer.cancel()
+            self._loop.remove_reader(descriptor)
+            os.close(descriptor)
+
+    def _fire(self, callback: Callable[[], None]) -> None:
+        self.close()
+        callback()
+
+
 class Worker:
     """A thread that runs calls in the order of their submission."""
 
     _clean_up: Call | None
+    _begun: Call | None
+    """The call whose request the event loop has sent. The thread is idle meanwhile."""
+    _lock: threading.RLock
+    """Event loops in several threads can share a connection."""
+    _submitted: int
+    _finished: int
 
     def __init__(self) -> None:
         self._last: Call | None = None
@@ -151,9 +203,17 @@ class Worker:
         """Whether the effect of a canceled call on the transaction is still open."""
         return self._clean_up is not None and not self._clean_up.is_finished
 
-    async def run(self, call: Call) -> Any:
-        future = call.future = asyncio.get_running_loop().create_future()
-        self.submit(call)
+    async def run(self, call: Call, sender: Sender | None = None) -> Any:
+        loop = asyncio.get_running_loop()
+        future = call.future = loop.create_future()
+        watch = None
+        if sender and (sent := self._send(call, sender)):
+            try:
+                watch = _Watch(loop, sent.descriptor, partial(self._receive, call))
+            except (OSError, NotImplementedError):
+                self.hand_over()
+        else:
+            self.submit(call)
         try:
             await future
         except asyncio.CancelledError as error:
@@ -163,6 +223,9 @@ class Worker:
                 clean_up = self._clean_up = Call(call.clean_up)
                 self.submit(clean_up)
             raise error from CanceledCallError(call, clean_up)
+        finally:
+            if watch:
+                watch.close()
         return call.take_result()
 
     def submit(self, call: Call) -> None:
@@ -171,13 +234,24 @@ class Worker:
         # A forked child has none of its parent's threads.
         if self._process != os.getpid():
             self._start()
-        self._submitted += 1
-        self._calls.put(call)
+        with self._lock:
+            self.hand_over()
+            self._submitted += 1
+            self._calls.put(call)
+
+    def hand_over(self) -> None:
+        """Lets the thread continue the call that the event loop has begun, if any."""
+        if self._process == os.getpid():
+            with self._lock:
+                call, self._begun = self._begun, None
+                if call:
+                    self._calls.put(call)
 
     def interrupt(self) -> None:
         """Interrupts the running call, if any."""
-        if call := self._current:
+        if call := self._begun or self._current:
             call.is_interrupted = call.is_interruptible
+            self.hand_over()
 
     def stop(self, last: Call) -> asyncio.Future[None] | None:
         """Ends the thread after the submitted calls and `last`, whose future it returns. Safe in a finalizer."""
@@ -188,14 +262,40 @@ class Worker:
             # No loop may be running.
             with suppress(RuntimeError):
                 last.future = asyncio.get_running_loop().create_future()
+        self.hand_over()
         self._calls.put(last)
         self._calls.put(None)
         return last.future
+
+    def _send(self, call: Call, sender: Sender) -> SentRequest | None:
+        # The default event loop of Windows can't wait for a descriptor.
+        if os.name != "posix" or self._process != os.getpid():
+            return None
+        with self._lock:
+            if self.is_idle and call.send(sender):
+                self._submitted += 1
+                self._begun = call
+            return call.sent
+
+    def _receive(self, call: Call) -> None:
+        with self._lock:
+            if self._begun is not call:
+                return
+            try:
+                if call.sent and call.sent.has_success():
+                    self._begun = None
+                    call.run()
+                    self._finished += 1
+                    _wake(call.future)
+            finally:
+                self.hand_over()
 
     def _start(self) -> None:
         self._process = os.getpid()
         self._calls: SimpleQueue[Call | None] = SimpleQueue()
         self._current: Call | None = None
+        self._begun = None
+        self._lock = threading.RLock()
         self._clean_up = None
         self._submitted = self._finished = 0
         # A connection that was never closed must not keep the program from exiting.
@@ -222,6 +322,6 @@ class Worker:
         return True
 
 
-def _wake(future: asyncio.Future[None]) -> None:
-    if not future.done():
+def _wake(future: asyncio.Future[None] | None) -> None:
+    if future and not future.done():
         future.set_result(None)

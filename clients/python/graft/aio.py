@@ -38,6 +38,7 @@ from . import (
     sqlite_version as sqlite_version,
     sqlite_version_info as sqlite_version_info,
 )
+from ._client import SentRequest
 from ._connection import parse_isolation_level
 from ._rows import Description
 from ._worker import Call, CanceledCallError, Worker
@@ -264,6 +265,21 @@ class Connection:
         result: _Value = await self._started.run(call)
         return result
 
+    async def _execute(self, cursor: graft.Cursor, sql: str, parameters: Any, then: Callable[[], _Value]) -> _Value:
+        """Runs a statement, and `then` as a part of the same call. A short statement doesn't need the thread."""
+
+        def run(execute: Callable[[], object]) -> _Value:
+            execute()
+            return then()
+
+        def send() -> tuple[SentRequest, Callable[[], _Value]] | None:
+            begun = cursor._send_early(sql, parameters)
+            return begun and (begun[0], partial(run, begun[1]))
+
+        call = Call(partial(run, partial(cursor.execute, sql, parameters)), self._sync._check(), is_interruptible=True)
+        result: _Value = await self._started.run(call, send)
+        return result
+
     async def _run_to_end(self, function: Callable[[], _Value]) -> _Value:
         """Runs a function on the thread, even if the task is canceled."""
         result: _Value = await self._started.run(Call(function))
@@ -322,7 +338,7 @@ class Cursor:
         self._sync.row_factory = factory
 
     async def execute(self, sql: str, parameters: Any = None) -> Cursor:
-        await self._connection._run(partial(self._sync.execute, sql, () if parameters is None else parameters))
+        await self._connection._execute(self._sync, sql, () if parameters is None else parameters, bool)
         return self
 
     async def executemany(self, sql: str, parameters: Iterable[Any]) -> Cursor:

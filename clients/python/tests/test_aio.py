@@ -16,7 +16,7 @@ from proxy import Fault, Proxy
 from sqlalchemy.ext.asyncio import create_async_engine
 
 import graft
-from graft import aio
+from graft import _worker, aio
 
 INSERT = "INSERT INTO t(n) VALUES (1)"
 NUMBERS = "WITH RECURSIVE r(n) AS (VALUES (1) UNION ALL SELECT n + 1 FROM r LIMIT ?)"
@@ -67,6 +67,16 @@ async def cancel_at(call: Awaitable[object], proxy: Proxy, sql: str, fault: Faul
         is_released.set()
 
 
+async def cancel_late(connection: aio.Connection, call: Awaitable[object]) -> BaseException:
+    """Cancels a call that has finished, before its task has learned of that."""
+
+    def is_finished() -> bool:
+        connection._started.hand_over()
+        return connection._started.is_idle
+
+    return await cancel(call, is_finished, blocks_loop=True)
+
+
 @in_loop
 async def test_the_interface_of_aiosqlite_works(db: graft.Connection, url: str) -> None:
     async with aio.connect(url, iter_chunk_size=2) as connection:
@@ -91,6 +101,61 @@ async def test_the_interface_of_aiosqlite_works(db: graft.Connection, url: str) 
     with pytest.raises(sqlite3.ProgrammingError, match="closed database"):
         await connection.execute(INSERT)
     assert count(db) == 3
+
+
+@in_loop
+async def test_only_a_statement_that_commits_needs_the_thread(
+    db: graft.Connection, url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_worker, "_LOOP_WAIT_SECONDS", HANG_LIMIT)
+    async with aio.connect(url, isolation_level=None) as connection:
+
+        async def needs_thread(sql: str) -> bool:
+            threads = []
+            cursor = connection._sync.cursor()
+            monkeypatch.setattr(cursor, "_accept", lambda *_: threads.append(threading.current_thread()))
+            await connection._execute(cursor, sql, (), bool)
+            return threads != [threading.current_thread()]
+
+        statements = ["SELECT 1", INSERT, "BEGIN", INSERT, "COMMIT"]
+
+        assert [await needs_thread(sql) for sql in statements] == [False, True, False, False, True]
+        assert count(db) == 2
+
+
+@in_loop
+async def test_calls_that_follow_a_sent_statement_keep_their_order(db: graft.Connection, url: str) -> None:
+    connection = await aio.connect(url)
+    await connection.execute(INSERT)
+    double, add = (connection.execute(f"UPDATE t SET n = n {change}") for change in ("* 10", "+ 2"))
+
+    await asyncio.gather(double, add, connection.commit())
+    rows, _ = await asyncio.gather(connection.execute("SELECT 1"), connection.close())
+
+    assert rows.description
+    assert db.execute("SELECT n FROM t").fetchall() == [(12,)]
+
+
+@in_loop
+async def test_a_silent_node_does_not_stall_a_statement(proxy: Proxy, proxied_url: str) -> None:
+    async with aio.connect(proxied_url) as connection:
+        wait = functools.partial(poll, lambda: connection._started._current, "the thread to continue the call")
+        proxy.inject("SELECT", Fault.DROP_RESPONSE, wait, needs_key=False)
+
+        assert await connection.execute_fetchall("SELECT 7") == [(7,)]
+
+
+@in_loop
+async def test_a_canceled_statement_does_not_keep_the_lock_that_it_took(db: graft.Connection, url: str) -> None:
+    async with aio.connect(url, isolation_level="IMMEDIATE") as connection:
+        error = await cancel(connection.execute(INSERT), lambda: True, blocks_loop=True)
+
+        assert not await connection.resolve(error)
+        # Otherwise the lock would stay until the node's timeout.
+        assert connection._sync._check()._stream.request is None
+        db.executescript(INSERT)
+        await connection.rollback()
+        assert await connection.execute_fetchall("SELECT count(*) FROM t") == [(1,)]
 
 
 @pytest.mark.parametrize("transport", ["upgrade", "post"])
@@ -133,17 +198,13 @@ async def test_a_canceled_write_or_commit_is_resolved(
 @in_loop
 async def test_a_call_that_finishes_just_before_its_cancellation_is_resolved(db: graft.Connection, url: str) -> None:
     async with aio.connect(url) as connection:
-
-        async def cancel_late(call: Awaitable[object]) -> BaseException:
-            return await cancel(call, lambda: connection._started.is_idle, blocks_loop=True)
-
-        write = await cancel_late(connection.execute(INSERT))
+        write = await cancel_late(connection, connection.execute(INSERT))
         with pytest.raises(graft.TransactionLostError):
             await connection.commit()
         await connection.rollback()
         await connection.execute(INSERT)
-        commit = await cancel_late(connection.commit())
-        script = await cancel_late(connection.executescript(f"{INSERT}; BEGIN; {INSERT}"))
+        commit = await cancel_late(connection, connection.commit())
+        script = await cancel_late(connection, connection.executescript(f"{INSERT}; BEGIN; {INSERT}"))
         await connection.rollback()
 
         assert (await connection.resolve(write), await connection.resolve(commit), count(db)) == (False, True, 2)
@@ -178,10 +239,6 @@ async def test_resolve_refuses_if_another_task_has_committed_the_transaction(
     db: graft.Connection, proxy: Proxy, proxied_url: str, order: str
 ) -> None:
     async with aio.connect(proxied_url) as connection:
-
-        async def cancel_late(call: Awaitable[object]) -> BaseException:
-            return await cancel(call, lambda: connection._started.is_idle, blocks_loop=True)
-
         await connection.execute(INSERT)
         if order == "queued":
             may_continue = threading.Event()
@@ -192,13 +249,13 @@ async def test_resolve_refuses_if_another_task_has_committed_the_transaction(
             await others
         elif order == "lost response":
             await cancel_at(connection.commit(), proxy, "COMMIT", Fault.DROP_RESPONSE)
-            error = await cancel_late(connection.commit())
+            error = await cancel_late(connection, connection.commit())
         elif order == "earlier":
             await connection.commit()
-            error = await cancel_late(connection.commit())
+            error = await cancel_late(connection, connection.commit())
         else:
             write, commit = map(asyncio.ensure_future, [connection.execute("UPDATE t SET n = 2"), connection.commit()])
-            error = await cancel_late(write)
+            error = await cancel_late(connection, write)
             await commit
 
         with pytest.raises(sqlite3.ProgrammingError, match="another call may have committed"):
