@@ -53,13 +53,11 @@ internal sealed class StatementText
         BareNames = [.. Parameters.Select(static name => name[1..])];
         BindingOrder = [.. Enumerable.Range(0, Parameters.Count).OrderBy(index => NumberOf(Parameters[index]))];
         _sharedNames = Parameters.Any(name => name[0] != Parameters[0][0])
-            ?
-            [
-                .. BareNames
-                    .CountBy(static name => name, StringComparer.Ordinal)
-                    .Where(static each => each.Value > 1)
-                    .Select(static each => each.Key),
-            ]
+            ? BareNames
+                .CountBy(static name => name, StringComparer.Ordinal)
+                .Where(static each => each.Value > 1)
+                .Select(static each => each.Key)
+                .ToHashSet(StringComparer.Ordinal)
             : null;
         IsNumbered = !needsNames && numbers.Count > (whole is null && Info.ChangesRows ? 0 : NamesMax);
         Sql = IsNumbered ? NumberParameters(sql, numbers).TrimEnd() : whole ?? Encoding.UTF8.GetString(sql).TrimEnd();
