@@ -19,6 +19,8 @@ public sealed partial class MessageTextTests
             "SQLite reports an existing table as SQLITE_ERROR",
         ["src/clients/Graft.EntityFrameworkCore/GraftDatabaseModelFactory.cs"] =
             "SQLite reports a missing function or module as SQLITE_ERROR, and only the message names it",
+        ["src/clients/Graft.Sql/Calls/RemoteTransaction.cs"] =
+            "released nodes reject an unknown call without a distinct code",
         ["src/clients/Graft.Sql/Commands/CommitReference.cs"] =
             "released leaders reject a reference without a distinct code",
         ["src/server/Graft.Sqlite/Applying/StatementErrors.cs"] =
