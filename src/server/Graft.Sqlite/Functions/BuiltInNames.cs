@@ -55,6 +55,12 @@ internal sealed class BuiltInNames
     internal bool Has(SchemaNeed need) =>
         need.Kind == SchemaNeed.Collation ? _collations.Contains(need.Name) : Has(need.Name);
 
+    /// <summary>Whether an extension's function of this name is excluded.</summary>
+    /// <remarks>
+    /// Earlier rule sets lack the <see cref="DjangoFunctions"/>, so an index may depend on an extension's version.
+    /// </remarks>
+    internal bool IsReserved(string name) => Has(name) && !DjangoFunctions.Has(name);
+
     /// <summary>Returns what a database's schema needs beyond the built-in names.</summary>
     internal static List<SchemaNeed> FindOtherNeeds(SqliteConnection database) =>
         SchemaNeeds.Find(database, need => Of(database.Library).Has(need));

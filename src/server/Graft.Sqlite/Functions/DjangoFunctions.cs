@@ -62,6 +62,8 @@ internal static unsafe class DjangoFunctions
     // Any library can read the user data of a callback's context.
     private static SqliteLibrary? _anyLibrary;
 
+    internal static bool Has(string name) => Array.Exists(All, each => each.Name == name);
+
     /// <exception cref="SqliteException">SQLite rejected a registration.</exception>
     internal static void Register(SqliteConnection connection)
     {

@@ -54,7 +54,7 @@ internal static class ExtensionCheck
         Dictionary<string, string> excluded = new(StringComparer.Ordinal);
         foreach (IGrouping<string, FunctionOverload> function in all.Functions)
         {
-            if (builtIn.Has(function.Key))
+            if (builtIn.IsReserved(function.Key))
             {
                 excluded[function.Key] = $"the function of {extension.Label} would replace a built-in one";
             }

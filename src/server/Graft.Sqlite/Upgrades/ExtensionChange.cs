@@ -15,7 +15,10 @@ internal static class ExtensionChange
             return $"the leader lacks {missing}; start every node with --extension {missing}=FILE first";
         }
 
-        List<SchemaNeed> needs = BuiltInNames.FindOtherNeeds(connection);
+        BuiltInNames builtIn = BuiltInNames.Of(connection.Library);
+        List<SchemaNeed> needs = SchemaNeeds.Find(connection, need =>
+            builtIn.Has(need) && !DjangoFunctions.Has(need.Name)
+        );
         string shared = session.Rules.FiltersExtensions && list.Labels.Count > 0 ? $"{next.FindSharedNames()}" : "";
         string? error = session.Rules.FiltersExtensions
             ? WhyNotShare(shared)

@@ -16,6 +16,7 @@ public sealed class ExtensionTests : IDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("graft-extensions-").FullName;
     private readonly Dictionary<string, SqliteStateMachine> _machines = new(StringComparer.Ordinal);
+    private readonly List<SqliteExtension> _others = [];
     private string _lacking = "";
 
     public void Dispose() => Directory.Delete(_root, recursive: true);
@@ -64,6 +65,25 @@ public sealed class ExtensionTests : IDisposable
                 );
             }
         );
+
+    [Fact]
+    public void An_extension_keeps_a_function_whose_name_the_Django_backend_also_uses()
+    {
+        _others.Add(ManagedExtensions.Namesake);
+        Play(
+            async (_, at) =>
+            {
+                await at("a").SetExtensionsAsync(["bucket@5"]);
+                await WriteAsync(at("a"), Schema.Replace("bucket", "graft_reverse", StringComparison.Ordinal));
+
+                Assert.Equal(
+                    "11",
+                    await QueryAsync(at("c"), Search.Replace("bucket", "graft_reverse", StringComparison.Ordinal))
+                );
+                await AssertRefusedAsync(at("a"), "none", "the index i (graft_reverse)");
+            }
+        );
+    }
 
     [Fact]
     public void A_version_change_rebuilds_the_indexes_or_changes_nothing() =>
@@ -183,7 +203,7 @@ public sealed class ExtensionTests : IDisposable
                         Extensions =
                             name == _lacking
                                 ? [ManagedExtensions.Second]
-                                : [ManagedExtensions.First, ManagedExtensions.Second],
+                                : [ManagedExtensions.First, ManagedExtensions.Second, .. _others],
                     }
                 );
             await world.StartThreeAsync();

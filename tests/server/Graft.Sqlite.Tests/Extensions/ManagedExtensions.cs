@@ -27,6 +27,9 @@ internal static unsafe class ManagedExtensions
     /// <summary>Like <see cref="First"/>, but also counts <see cref="PagesRead"/>.</summary>
     internal static SqliteExtension Counting => Create("4", &AddCounting);
 
+    /// <summary>Like <see cref="First"/>, but the function has a name that rule set 8 also defines.</summary>
+    internal static SqliteExtension Namesake => Create("5", &AddNamesake);
+
     /// <summary>The pages that statements on this thread have read, including Graft's own and cache hits.</summary>
     internal static long PagesRead => _pagesRead;
 
@@ -40,6 +43,10 @@ internal static unsafe class ManagedExtensions
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int AddSecond(nint database, nint error, nint routines) => Add(database, "bucket", Pure, 7);
+
+    [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
+    private static int AddNamesake(nint database, nint error, nint routines) =>
+        Add(database, "graft_reverse", Pure, 10);
 
     [UnmanagedCallersOnly(CallConvs = [typeof(CallConvCdecl)])]
     private static int AddUnsafe(nint database, nint error, nint routines)
