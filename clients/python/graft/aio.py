@@ -174,7 +174,9 @@ class Connection:
 
     def execute_fetchall(self, sql: str, parameters: Any = None) -> _Result[list[Any]]:
         async def fetch() -> list[Any]:
-            return await (await self.execute(sql, parameters)).fetchall()
+            # If the fetch were a call of its own, its cancellation would hide that the statement has committed.
+            cursor = self._sync.cursor()
+            return await self._execute(cursor, sql, () if parameters is None else parameters, cursor.fetchall)
 
         return _Result(fetch())
 

@@ -275,6 +275,24 @@ async def test_execute_insert_needs_no_request_after_its_write(proxy: Proxy, pro
 
 
 @in_loop
+async def test_execute_fetchall_is_resolved_if_it_is_canceled_after_its_write(db: graft.Connection, url: str) -> None:
+    is_fetching, may_continue = threading.Event(), threading.Event()
+
+    def hold(*_: object) -> None:
+        is_fetching.set()
+        may_continue.wait(HANG_LIMIT)
+
+    async with aio.connect(url, isolation_level=None) as connection:
+        connection.row_factory = hold
+        write = connection.execute_fetchall(f"{NUMBERS} INSERT INTO t(n) SELECT n FROM r RETURNING zeroblob(1e5)", [4])
+
+        error = await cancel(write, is_fetching.is_set)
+        may_continue.set()
+
+        assert (await connection.resolve(error), count(db)) == (True, 4)
+
+
+@in_loop
 async def test_the_retries_of_an_unavailable_cluster_can_be_interrupted(proxy: Proxy, proxied_url: str) -> None:
     async with aio.connect(proxied_url, failover_timeout=2 * HANG_LIMIT) as connection:
         proxy.go_down()
