@@ -24,6 +24,7 @@ _SMALL_COUNT_MAX, _SMALL_BYTES_MAX = 200, 8192
 
 _NATIVE = frozenset({int, float, str, bytes, type(None)})
 _ADAPTERS: dict[Any, Any] = sqlite3.adapters
+_NATIVE_ADAPTERS = frozenset((kind, sqlite3.PrepareProtocol) for kind in _NATIVE)
 _INT_ADAPTER, _STR_ADAPTER = (int, sqlite3.PrepareProtocol), (str, sqlite3.PrepareProtocol)
 
 
@@ -61,6 +62,8 @@ def bind(parameters: Any, names: tuple[str | None, ...] | None) -> tuple[int, by
 def are_small(parameters: Any) -> bool:
     """Whether `bind` is quick, because the values are few, short, and of types that need no adapter."""
     if type(parameters) not in (tuple, list, dict) or len(parameters) > _SMALL_COUNT_MAX:
+        return False
+    if not _NATIVE_ADAPTERS.isdisjoint(_ADAPTERS):
         return False
     values = parameters.values() if type(parameters) is dict else parameters
     return _NATIVE.issuperset(map(type, values)) and sum(map(sys.getsizeof, values)) <= _SMALL_BYTES_MAX

@@ -124,6 +124,24 @@ async def test_only_a_statement_that_commits_needs_the_thread(
 
 
 @in_loop
+async def test_an_adapter_of_a_built_in_type_runs_once_and_not_on_the_event_loop(
+    db: graft.Connection, url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    threads = []
+
+    def adapt(value: float) -> str:
+        threads.append(threading.current_thread().name)
+        return str(value)
+
+    adapters: dict[Any, Any] = sqlite3.adapters
+    monkeypatch.setitem(adapters, (float, sqlite3.PrepareProtocol), adapt)
+    async with aio.connect(url, isolation_level=None) as connection:
+        await connection.execute("INSERT INTO t(n) VALUES (?)", [1.5])
+
+    assert (threads, db.execute("SELECT n FROM t").fetchall()) == (["graft"], [("1.5",)])
+
+
+@in_loop
 async def test_calls_that_follow_a_sent_statement_keep_their_order(db: graft.Connection, url: str) -> None:
     connection = await aio.connect(url)
     await connection.execute(INSERT)
