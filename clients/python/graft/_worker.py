@@ -212,32 +212,39 @@ class Worker:
                 watch = _Watch(loop, sent.descriptor, partial(self._receive, call))
             except (OSError, NotImplementedError):
                 self.hand_over()
-        else:
-            self.submit(call)
+        elif not self.submit(call):
+            raise sqlite3.ProgrammingError("Cannot operate on a closed database.")
         try:
             await future
         except asyncio.CancelledError as error:
             call.cancel()
             # The thread may have finished the call just before the cancellation.
-            if (clean_up := self._last) is None:
-                clean_up = self._clean_up = Call(call.clean_up)
-                self.submit(clean_up)
+            clean_up = Call(call.clean_up)
+            if self.submit(clean_up):
+                self._clean_up = clean_up
+            elif self._last:
+                clean_up = self._last
             raise error from CanceledCallError(call, clean_up)
         finally:
             if watch:
                 watch.close()
         return call.take_result()
 
-    def submit(self, call: Call) -> None:
-        if self.is_stopped:
-            raise sqlite3.ProgrammingError("Cannot operate on a closed database.")
+    def submit(self, call: Call) -> bool:
+        """Queues a call. Returns False if the worker has been stopped."""
         # A forked child has none of its parent's threads.
         if self._process != os.getpid():
+            if self.is_stopped:
+                return False
             self._start()
         with self._lock:
+            # `stop` sets this before it takes the lock, so no call can be queued behind the end of the thread.
+            if self.is_stopped:
+                return False
             self.hand_over()
             self._submitted += 1
             self._calls.put(call)
+            return True
 
     def hand_over(self) -> None:
         """Lets the thread continue the call that the event loop has begun, if any."""

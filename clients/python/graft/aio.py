@@ -364,7 +364,7 @@ class Cursor:
         worker = self._connection._started
         if worker.is_idle:
             self._sync.close()
-        elif not worker.is_stopped:
+        else:
             # An earlier call may still use the cursor. Waiting for it would delay the end of a canceled task.
             worker.submit(Call(self._sync.close))
 

@@ -142,6 +142,25 @@ async def test_an_adapter_of_a_built_in_type_runs_once_and_not_on_the_event_loop
 
 
 @in_loop
+async def test_a_call_fails_if_another_thread_closes_the_connection_during_its_submission(
+    url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    connection = await aio.connect(url)
+
+    class ContendedLock:
+        def __enter__(self) -> None:
+            connection.stop()
+
+        def __exit__(self, *error: object) -> None:
+            pass
+
+    monkeypatch.setattr(connection._started, "_lock", ContendedLock())
+
+    with pytest.raises(sqlite3.ProgrammingError, match="closed database"):
+        await connection.commit()
+
+
+@in_loop
 async def test_calls_that_follow_a_sent_statement_keep_their_order(db: graft.Connection, url: str) -> None:
     connection = await aio.connect(url)
     await connection.execute(INSERT)
