@@ -19,7 +19,8 @@ class SentRequest(NamedTuple):
     """A request whose response an event loop can wait for."""
 
     request: Request
-    descriptor: int
+    descriptor: int | None
+    """None if only a part of the request was sent, so that no response can arrive before `run`."""
     has_success: Callable[[], bool]
     """Whether the request can now be completed without a wait."""
 

@@ -23,7 +23,7 @@ _Cursor = TypeVar("_Cursor", bound="Cursor")
 _NO_ROWS: Iterator[tuple[Value, ...]] = iter(())
 _RECURSION = "Recursive use of cursors not allowed."
 
-# With small values, such a statement fits in a socket's buffer.
+# With small values, such a statement usually fits in a socket's buffer.
 _EARLY_LENGTH_MAX = 8192
 
 # One column with a name of 19 bytes, and two empty attributes.

@@ -67,13 +67,17 @@ class Transport:
             raise StatusError(reply)
         self.response_headers, self.is_upgraded = reply.headers, True
 
-    def send_early(self, frame: bytes) -> int:
-        """Begins an `exchange` on an upgraded socket, without a wait. Returns the descriptor for the response."""
+    def send_early(self, frame: bytes) -> int | None:
+        """Begins an `exchange` on an upgraded socket, without a wait. Returns the descriptor for the response.
+
+        Returns None if `exchange` must send the rest. Even a short statement can fill the socket's buffer, because its
+        request contains the connection's temporary tables.
+        """
         self.unsent = frame
         # The exchange then fails in the same way.
         with suppress(NetworkError):
             self.unsent = frame[self._socket.send_some(frame) :]
-        return self._socket.fileno()
+        return None if self.unsent else self._socket.fileno()
 
     def has_success(self) -> bool:
         """Whether the request of `send_early` has succeeded, so that `exchange` won't wait."""

@@ -208,9 +208,10 @@ class Worker:
         future = call.future = loop.create_future()
         watch = None
         if sender and (sent := self._send(call, sender)):
-            try:
-                watch = _Watch(loop, sent.descriptor, partial(self._receive, call))
-            except (OSError, NotImplementedError):
+            if sent.descriptor is not None:
+                with suppress(OSError, NotImplementedError):
+                    watch = _Watch(loop, sent.descriptor, partial(self._receive, call))
+            if watch is None:
                 self.hand_over()
         elif not self.submit(call):
             raise sqlite3.ProgrammingError("Cannot operate on a closed database.")

@@ -1,8 +1,10 @@
 """TLS, authentication, and the installed package with the example of its page."""
 
+import asyncio
 import os
 import re
 import shutil
+import socket
 import sqlite3
 import ssl
 import sys
@@ -18,6 +20,7 @@ import sqlalchemy as sa
 from cluster import HANG_LIMIT, PROGRAM, ROOT, Cluster, prepared, run
 
 import graft
+from graft import _worker, aio
 
 PASSWORD = "p@ss:/?#wörd %41"
 
@@ -112,6 +115,23 @@ def test_an_account_with_table_permissions_reflects_as_with_a_query_per_table(se
 def test_a_connection_needs_a_trusted_certificate_and_credentials(secure: SecureNode, url: str, message: str) -> None:
     with pytest.raises(sqlite3.DatabaseError, match=message):
         graft.connect(url.format(token=secure.token, port=secure.host.split(":")[1], ca=secure.ca))
+
+
+def test_the_event_loop_does_not_wait_for_the_response_to_a_partly_sent_request(
+    secure: SecureNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_worker, "_LOOP_WAIT_SECONDS", 2 * HANG_LIMIT)
+
+    async def query() -> list[Any]:
+        async with aio.connect(f"graft://{secure.host}", token=secure.token, ca=secure.ca) as connection:
+            # Every later request contains this table, and so exceeds the send buffer.
+            await connection.execute("CREATE TEMP TABLE large AS SELECT randomblob(1000000) AS body")
+            transport = connection._sync._check()._client._nodes.ready_transport
+            assert transport
+            transport._socket._socket.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 16)
+            return await connection.execute_fetchall("SELECT length(body) FROM large")
+
+    assert asyncio.run(asyncio.wait_for(query(), HANG_LIMIT)) == [(1_000_000,)]
 
 
 def test_a_certificate_that_strict_verification_rejects_is_to_be_renewed(
