@@ -45,8 +45,7 @@ internal sealed class ProgramNode : IAsyncDisposable
     private ProgramNode(ProgramOptions options, ILogger logger)
     {
         _logger = logger;
-        var fileSystems = new SharedFileSystems();
-        _claims = new PathClaims(options, directory => fileSystems.FindName(directory) is not null);
+        _claims = new PathClaims(options, new SharedFileSystems().FindName);
         _files = new ProgramFiles(options.Databases, options.Home, MachineBoot.Read(), message =>
             Log.Warns(logger, message)
         );

@@ -42,7 +42,7 @@ internal static class RunAsUser
     {
         try
         {
-            new PathClaims(program, isShared: static _ => false).Dispose();
+            new PathClaims(program, findShared: static _ => null).Dispose();
         }
         catch (IOException conflict)
         {

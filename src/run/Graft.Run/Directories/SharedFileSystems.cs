@@ -9,6 +9,8 @@ namespace Graft.Run;
 /// </remarks>
 internal sealed class SharedFileSystems
 {
+    internal const string Smb = "SMB";
+
     private const long Fuse = 0x65735546;
 
     // The types of the FUSE mounts, by device.
@@ -21,7 +23,7 @@ internal sealed class SharedFileSystems
         magic switch
         {
             0x6969 => "NFS",
-            0x517B or 0xFF534D42 or 0xFE534D42 => "SMB",
+            0x517B or 0xFF534D42 or 0xFE534D42 => Smb,
             0x00C36400 => "CephFS",
             0x01021997 => "9p",
             0x5346414F or 0x6B414653 => "AFS",

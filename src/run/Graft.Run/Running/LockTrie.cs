@@ -69,8 +69,7 @@ internal sealed class LockTrie(int descriptor) : IDisposable
             Length = count,
         }.Test(descriptor);
 
-        // A lock that starts before the block is another program's lock on the whole file. SMB reports a write lock
-        // after any failed test (cifs_getlk in fs/smb/client/file.c), which would make the string endless.
+        // A lock that starts before the block is another program's lock on the whole file.
         return found.Kind != LockKind.Read || found.Start < block ? null : (char)(found.Start - block);
     }
 }

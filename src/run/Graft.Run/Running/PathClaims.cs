@@ -34,19 +34,19 @@ internal sealed class PathClaims : IDisposable
     private const string Data = "--data";
 
     private readonly (string Option, string Path)[] _paths;
-    private readonly Func<int, bool> _isShared;
+    private readonly Func<int, string?> _findShared;
     private readonly Func<string, bool> _isMountPoint;
 
     // One descriptor per inode, so that a node's own paths never conflict with each other.
     private readonly Dictionary<(ulong Device, ulong Inode), LockTrie> _tries = [];
 
     /// <param name="options">The node's paths.</param>
-    /// <param name="isShared">Returns whether other machines may share a descriptor's file system.</param>
+    /// <param name="findShared">Returns the name of a descriptor's file system if it may be shared.</param>
     /// <param name="isMountPoint">Replaces the test for a mount point.</param>
     /// <exception cref="IOException">A path conflicts with one of another node.</exception>
-    internal PathClaims(ProgramOptions options, Func<int, bool> isShared, Func<string, bool>? isMountPoint = null)
+    internal PathClaims(ProgramOptions options, Func<int, string?> findShared, Func<string, bool>? isMountPoint = null)
     {
-        (_isShared, _isMountPoint) = (isShared, isMountPoint ?? IsMountPoint);
+        (_findShared, _isMountPoint) = (findShared, isMountPoint ?? IsMountPoint);
         _paths =
         [
             .. options.Roots.Select(static root => (Files, root.Path)),
@@ -172,8 +172,10 @@ internal sealed class PathClaims : IDisposable
         }
 
         // On a network file system, only a database can be replicated. Only its nearest directory gets a new lock
-        // file, because the others may not belong to the application.
-        if (_isShared(opened))
+        // file, because the others may not belong to the application. SMB tests a lock by requesting it from the
+        // server, where it conflicts with the descriptor's own locks (cifs_getlk in fs/smb/client/file.c). Locks on
+        // directories stay in the kernel, so they at least find the nodes of this machine.
+        if (_findShared(opened) is not (null or SharedFileSystems.Smb))
         {
             FileCalls.Close(opened);
             opened = option is Database ? OpenLockFile(directory, needsLockFile) : -1;

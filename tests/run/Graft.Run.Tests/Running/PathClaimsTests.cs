@@ -76,6 +76,15 @@ public sealed class PathClaimsTests : IDisposable
     }
 
     [Fact]
+    public void On_SMB_a_claim_needs_no_lock_on_the_server()
+    {
+        using PathClaims first = Claim("--database app.db", isNetwork: true, type: SharedFileSystems.Smb);
+
+        Assert.Empty(Directory.GetFiles(_folder));
+        Assert.Throws<IOException>(() => Claim("--database app.db", isNetwork: true, type: SharedFileSystems.Smb));
+    }
+
+    [Fact]
     public void A_claim_covers_symbolic_links_and_outlasts_the_directory()
     {
         Directory.CreateDirectory(PathOf("data"));
@@ -184,7 +193,7 @@ public sealed class PathClaimsTests : IDisposable
 
     private string PathOf(string name) => Path.GetFullPath(name, _folder);
 
-    private PathClaims Claim(string arguments, bool isNetwork = false, string? mount = null)
+    private PathClaims Claim(string arguments, bool isNetwork = false, string? mount = null, string type = "NFS")
     {
         Prerequisite.RequireLinuxX64();
         ILookup<string, string> paths = arguments
@@ -200,7 +209,11 @@ public sealed class PathClaimsTests : IDisposable
             Supervisor = [],
             Home = paths["--data"].FirstOrDefault(_folder + "-data"),
         };
-        return new PathClaims(options, _ => isNetwork, mount is null ? null : path => path == PathOf(mount));
+        return new PathClaims(
+            options,
+            _ => isNetwork ? type : null,
+            mount is null ? null : path => path == PathOf(mount)
+        );
     }
 
     private void AssertRefused(string arguments, bool isNetwork = false) =>
