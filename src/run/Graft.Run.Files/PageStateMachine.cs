@@ -54,11 +54,12 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         _replica is TreeReplica tree && _space is { } space && (space.IsShortOf(tree.PartsBytes) || space.IsWaiting);
 
     /// <summary>The size to which the tree may grow on this node's disk, or 0 if that is unknown.</summary>
-    internal long CapacityBytes => _account?.StateBytesMax ?? 0;
+    internal long CapacityBytes =>
+        Math.Max(0, (_account?.StateBytesMax ?? 0) - ((_replica as TreeReplica)?.OverheadBytes ?? 0));
 
     bool IDiskStateMachine.IsUnreadOnFollowers => true;
 
-    long IDiskStateMachine.StateBytes => _replica is TreeReplica tree ? tree.View.TotalBytes + tree.PartsBytes : 0;
+    long IDiskStateMachine.StateBytes => (_replica as TreeReplica)?.StateBytes ?? 0;
 
     long IDiskStateMachine.ReclaimableBytes => (_replica as TreeReplica)?.ReclaimableBytes ?? 0;
 

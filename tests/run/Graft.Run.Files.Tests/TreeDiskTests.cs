@@ -34,6 +34,26 @@ public sealed class TreeDiskTests : IAsyncDisposable
         Assert.False(_machine.IsDiskFull);
     }
 
+    [Fact]
+    public async Task The_size_of_the_state_includes_uploads_but_not_holes()
+    {
+        const int Stored = 2 * TreeBatch.BlockBytes;
+        PageRun run = await StartAsync();
+        IDiskStateMachine machine = _machine;
+        (TreeBatch write, TreeBatch publish, ulong upload) = (run.NewBatch(), run.NewBatch(), run.NextUpload());
+        write.TryAddWrite(upload, 0, [.. Enumerable.Repeat((byte)1, Stored)]);
+        publish.TryAddPublish(TreePath.Of("sparse"), default, 1 << 30, upload, 2);
+
+        await run.SendAsync(write);
+        Assert.Equal((Stored, 0), (machine.StateBytes, _machine.Tree.TotalBytes));
+        await run.SendAsync(publish);
+        Assert.Equal((Stored, 1 << 30), (machine.StateBytes, _machine.Tree.TotalBytes));
+
+        PageCommit commit = run.Begin("app.db", 1, Transaction.PageSize, 3);
+        await commit.SendAsync((uint[])[2], Transaction.DrawPage(new SeededRandom(1)), isLast: false);
+        Assert.Equal(Stored + Transaction.PageSize, machine.StateBytes);
+    }
+
     [Theory]
     [InlineData(1, 0)]
     [InlineData(3, 2)]

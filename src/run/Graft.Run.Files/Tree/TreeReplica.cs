@@ -26,6 +26,7 @@ internal sealed class TreeReplica : IPageReplica
     private PagePin _pin;
     private LogIndex _applied;
     private long _partsBytes;
+    private long _blockBytes;
     private volatile TreeView _view = TreeView.Empty;
     private Writer? _writer;
 
@@ -79,6 +80,12 @@ internal sealed class TreeReplica : IPageReplica
 
     /// <summary>The size of the pages that incomplete transactions will write when they commit. Thread-safe.</summary>
     internal long PartsBytes => Volatile.Read(ref _partsBytes);
+
+    /// <summary>The size of a snapshot once the incomplete transactions have committed. Thread-safe.</summary>
+    internal long StateBytes => Volatile.Read(ref _blockBytes) + _view.DatabaseBytes + PartsBytes;
+
+    /// <summary>The space that uploads and partly used blocks take beyond the files' lengths. Thread-safe.</summary>
+    internal long OverheadBytes => Math.Max(0, Volatile.Read(ref _blockBytes) - _view.FileBytes);
 
     /// <inheritdoc cref="PageStore.ReclaimableBytes"/>
     internal long ReclaimableBytes => _store.ReclaimableBytes;
@@ -352,6 +359,7 @@ internal sealed class TreeReplica : IPageReplica
     private void Publish()
     {
         Volatile.Write(ref _partsBytes, Current.State.PartsBytes);
+        Volatile.Write(ref _blockBytes, Current.State.BlockBytes);
         PagePin pin = Pin();
         lock (_publishing)
         {
@@ -360,7 +368,7 @@ internal sealed class TreeReplica : IPageReplica
             _applied = _deferred is null ? pin.Version.Applied : new LogIndex(Current.State.Index);
         }
 
-        if (_deferred is null && _space is { } space && space.IsTight(() => _view.TotalBytes))
+        if (_deferred is null && _space is { } space && space.IsTight(() => StateBytes))
         {
             space.ReusableBytes = MeasureFreePages(pin.Version);
         }

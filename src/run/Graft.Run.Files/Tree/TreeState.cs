@@ -41,6 +41,11 @@ internal sealed class TreeState
     internal long PartsBytes =>
         _parts.Count == 0 ? 0 : _parts.Values.Sum(static parts => (long)parts.Pages * parts.Transaction!.PageSize);
 
+    /// <summary>The size of the stored blocks of files, links and uploads.</summary>
+    internal long BlockBytes =>
+        Heap.UsedBytes
+        - (_parts.Count == 0 ? 0 : _parts.Values.Sum(static parts => (long)parts.Blocks) * TreeBatch.BlockBytes);
+
     /// <summary>Creates an empty tree in a store without files.</summary>
     internal static TreeState Create(PageStore store, LastRun run)
     {

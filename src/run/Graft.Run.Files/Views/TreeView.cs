@@ -48,8 +48,10 @@ internal sealed record TreeView
     /// <inheritdoc cref="ITreeReader.LastIndex"/>
     internal ulong LastIndex => Math.Max(Run.Number, Math.Max(ChangedAt, LoadedAt));
 
+    internal long DatabaseBytes => Files.Values.Sum(static file => file.Bytes);
+
     /// <inheritdoc cref="ITreeReader.TotalBytes"/>
-    internal long TotalBytes => FileBytes + Files.Values.Sum(static file => file.Bytes);
+    internal long TotalBytes => FileBytes + DatabaseBytes;
 
     internal TreeNode this[int id] => Nodes[id]!;
 
