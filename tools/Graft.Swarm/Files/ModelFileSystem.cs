@@ -330,6 +330,11 @@ internal sealed class ModelFileSystem : ILocalTree
                 ? offset + at
                 : long.MaxValue;
 
+        public long FindHole(long offset) =>
+            file.Data.AsSpan((int)Math.Min(offset, file.Data.Length)).IndexOf((byte)0) is >= 0 and int at
+                ? offset + at
+                : long.MaxValue;
+
         public void Write(long offset, ReadOnlySpan<byte> bytes)
         {
             byte[] data = Resize(Math.Max(file.Data.Length, offset + bytes.Length));

@@ -189,7 +189,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Enqueue(
-            new Arrival(target, file, file.Stat().Size, done, cancellation),
+            new Arrival(target, file, file.CountData(0, file.Stat().Size), done, cancellation),
             _context.Roots.Contains(target.Root) && !_tracker.IsIgnored(target, isDirectory: false) ? 0 : null
         );
         return done.Task;
@@ -450,7 +450,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
         long arriving;
         lock (_gate)
         {
-            arriving = _arrivals.Sum(static arrival => arrival.Size) + (_staging?.Size ?? 0);
+            arriving = _arrivals.Sum(static arrival => arrival.DataBytes) + (_staging?.DataBytes ?? 0);
         }
 
         // A publication during the scan resets the stored bytes, although the scan may have counted its files.
@@ -533,7 +533,7 @@ internal sealed class DirectorySync : IFileBarrier, IFileHints, IDisposable
     private sealed record Arrival(
         TreePath Target,
         ILocalFile File,
-        long Size,
+        long DataBytes,
         TaskCompletionSource Done,
         CancellationToken Cancellation
     )

@@ -63,6 +63,9 @@ internal interface ILocalFile : IDisposable
     /// <summary>Returns the first offset from the given one that may not be in a hole, or else the maximum.</summary>
     long FindData(long offset);
 
+    /// <summary>Returns the end of the data at an offset, or the maximum if that is unknown.</summary>
+    long FindHole(long offset);
+
     void Write(long offset, ReadOnlySpan<byte> bytes);
 
     void SetLength(long length);

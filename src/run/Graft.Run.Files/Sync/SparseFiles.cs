@@ -12,4 +12,18 @@ internal static class SparseFiles
             ? offset
             : Math.Max(offset, Math.Min(stored, file.FindData(offset)) / TreeBatch.BlockBytes * TreeBatch.BlockBytes);
     }
+
+    /// <summary>Returns the number of bytes between two offsets that aren't in a hole.</summary>
+    internal static long CountData(this ILocalFile file, long from, long to)
+    {
+        long count = 0;
+        while (from < to && (from = file.FindData(from)) < to)
+        {
+            // The writer may have punched a hole between the two calls.
+            long end = Math.Clamp(file.FindHole(from), from + 1, to);
+            (count, from) = (count + end - from, end);
+        }
+
+        return count;
+    }
 }

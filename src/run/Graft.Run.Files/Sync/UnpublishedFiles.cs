@@ -4,11 +4,11 @@ namespace Graft.Run.Files;
 /// <remarks>Unlike a draft, this includes the files that a round hasn't reached yet.</remarks>
 internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracker, EntryInodes inodes)
 {
-    /// <summary>Returns the number of bytes by which the files exceed their replicated versions.</summary>
+    /// <summary>Returns the size of the files' data beyond the ends of their replicated versions.</summary>
     /// <remarks>
     /// Deletions and truncations aren't subtracted, because they free nothing until all other changes are staged.
     /// </remarks>
-    internal long MeasureGrowth() => List().Sum(static file => file.Growth);
+    internal long MeasureGrowth() => List().Sum(MeasureGrowth);
 
     /// <summary>Lists the files whose size or modification time differs from the replicated version.</summary>
     internal IEnumerable<UnpublishedFile> List()
@@ -36,9 +36,24 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
                 TreeEntry old = FindReplicated(path, status);
                 if ((old.Size, old.Attributes.ModifiedNs) != (status.Size, status.Attributes.ModifiedNs))
                 {
-                    yield return new UnpublishedFile(path, status.Size, Math.Max(0, status.Size - old.Size));
+                    yield return new UnpublishedFile(path, status.Size, old.Size);
                 }
             }
+        }
+    }
+
+    // Holes aren't sent or stored.
+    private long MeasureGrowth(UnpublishedFile file)
+    {
+        try
+        {
+            using ILocalFile? opened =
+                file.Size > file.OldSize ? context.Local.Open(file.Path, isWritable: false) : null;
+            return opened?.CountData(file.OldSize, file.Size) ?? 0;
+        }
+        catch (IOException)
+        {
+            return file.Size - file.OldSize;
         }
     }
 
@@ -82,5 +97,5 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
 /// <summary>A local file with changes that the tree lacks.</summary>
 /// <param name="Path">The file's path.</param>
 /// <param name="Size">The file's present size.</param>
-/// <param name="Growth">The number of bytes by which the file exceeds its replicated version.</param>
-internal readonly record struct UnpublishedFile(TreePath Path, long Size, long Growth);
+/// <param name="OldSize">The size of the replicated version, or 0.</param>
+internal readonly record struct UnpublishedFile(TreePath Path, long Size, long OldSize);

@@ -33,6 +33,10 @@ internal static unsafe class FileCalls
     private const int LinkLoop = 40;
     private const int SymbolicLinkItself = 0x100;
     private const int EmptyPath = 0x1000;
+
+    // OpenZFS without its fix for issue 15526 can report a hole in data that was just written.
+    private const long Zfs = 0x2FC12FC1;
+
     private const long NsPerSecond = 1_000_000_000;
 
     /// <summary>Whether the last call failed because its path leads nowhere, or through a symbolic link.</summary>
@@ -101,8 +105,6 @@ internal static unsafe class FileCalls
 
     internal static long FindData(int descriptor, long offset, long fileSystemType)
     {
-        // OpenZFS without its fix for issue 15526 can report a hole in data that was just written.
-        const long Zfs = 0x2FC12FC1;
         if (fileSystemType == Zfs)
         {
             return offset;
@@ -115,6 +117,17 @@ internal static unsafe class FileCalls
         return found >= 0 ? found
             : Linux.Error == NoData ? long.MaxValue
             : offset;
+    }
+
+    /// <inheritdoc cref="ILocalFile.FindHole"/>
+    internal static long FindHole(int descriptor, long offset)
+    {
+        const int SeekHole = 4;
+        long found =
+            FileSystemType(descriptor) == Zfs
+                ? -1
+                : Linux.Call((SystemCall)Number.Seek, descriptor, (nint)offset, SeekHole);
+        return found >= 0 ? found : long.MaxValue;
     }
 
     /// <summary>Returns whether a descriptor has a priority event, without waiting (poll(2)).</summary>

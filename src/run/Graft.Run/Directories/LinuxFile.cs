@@ -42,6 +42,8 @@ internal sealed class LinuxFile(int descriptor, ulong rootDevice, Func<string> d
 
     public long FindData(long offset) => FileCalls.FindData(descriptor, offset);
 
+    public long FindHole(long offset) => FileCalls.FindHole(descriptor, offset);
+
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
         try

@@ -243,6 +243,25 @@ public sealed partial class DirectorySyncTests
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_holes_of_a_sparse_file_do_not_keep_the_trash_from_giving_way(bool isArriving)
+    {
+        await FillTrashAsync();
+        ModelInode image = Write(
+            isArriving ? AddDirectory("cache") : _files.Root,
+            [.. Enumerable.Range(0, 30 * Unit).Select(static at => (byte)(at / Unit % 10 == 5 ? 1 : 0))],
+            "image"
+        );
+        using ILocalFile file = _files.Open(image);
+        _ = isArriving ? _sync.StageAsync(TreePath.Of("r/image"), file, CancellationToken.None) : null;
+
+        // The file has 3 units of data, and the trash has 10.
+        Assert.False(await _run.FreeSpace!(new SpaceShortage(8 * Unit, 100)));
+        Assert.True(await _run.FreeSpace!(new SpaceShortage(7 * Unit, 100)));
+    }
+
+    [Theory]
     [InlineData(0, 9)]
     [InlineData(100, 10)]
     public async Task A_file_that_cannot_fit_keeps_the_trash_from_batches_but_not_transactions(int batch, int kept)

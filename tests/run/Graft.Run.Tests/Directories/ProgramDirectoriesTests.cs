@@ -62,6 +62,21 @@ public sealed partial class ProgramDirectoriesTests : IAsyncLifetime
     }
 
     [Fact]
+    public void The_data_of_a_sparse_file_is_counted_without_its_holes()
+    {
+        const long Length = 1L << 30;
+        using var tree = new LinuxLocalTree([_first.Root]);
+        using ILocalFile file = tree.Create(TreePath.Of("data/sparse"));
+        file.Write(Length / 4, Draw(Large));
+        file.Write(Length / 2, Draw(Large));
+        file.SetLength(Length);
+
+        // File systems may round the data up to their allocation unit.
+        Assert.InRange(file.CountData(0, Length), 2 * Large, 4 * Large);
+        Assert.Equal(Large - 100, file.CountData((Length / 4) + 100, (Length / 4) + Large));
+    }
+
+    [Fact]
     public async Task Names_need_not_be_UTF_8()
     {
         byte[] name = [0xFF, (byte)'\n', 0xC3];
