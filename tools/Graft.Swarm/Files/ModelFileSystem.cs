@@ -121,6 +121,14 @@ internal sealed class ModelFileSystem : ILocalTree
     public IEnumerable<ulong> ListWritten(TreePath root) =>
         Walk().Where(static inode => inode.Descriptors.Count > 0).Select(static inode => inode.Number);
 
+    public bool IsLocked(TreePath database) => false;
+
+    public bool IsDataDirectory(TreePath directory, out bool isRunning)
+    {
+        isRunning = false;
+        return false;
+    }
+
     internal static ModelInode InodeOf(ILocalFile file) => ((OpenFile)file).Inode;
 
     /// <summary>Opens a file that needn't be in a root.</summary>

@@ -9,9 +9,10 @@ namespace Graft.Storage;
 /// </summary>
 internal sealed class DirectoryIdentity
 {
-    private const string Path = "identity";
+    internal const string Path = "identity";
+    internal const string LockPath = "lock";
+
     private const string NewPath = "identity.new";
-    private const string LockPath = "lock";
     private const int SlotSize = 4096;
     private const int Used = 64;
     private const ushort CurrentVersion = 1;
@@ -41,7 +42,7 @@ internal sealed class DirectoryIdentity
     /// </summary>
     internal TimeSpan ElectionTimeout => TimeSpan.FromMilliseconds(_timeoutMilliseconds);
 
-    private static ReadOnlySpan<byte> Magic => "GRAFTID1"u8;
+    internal static ReadOnlySpan<byte> Magic => "GRAFTID1"u8;
 
     private uint OwnTimeoutMilliseconds => (uint)Math.Ceiling(_options.ElectionTimeout.TotalMilliseconds);
 

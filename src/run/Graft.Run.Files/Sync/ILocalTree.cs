@@ -50,6 +50,14 @@ internal interface ILocalTree
 
     /// <summary>Lists the files that any process can write to, by the inode numbers that they have in a root.</summary>
     IEnumerable<ulong> ListWritten(TreePath root);
+
+    /// <summary>Returns whether a file is readable, and a process has one of SQLite's locks on it.</summary>
+    bool IsLocked(TreePath database);
+
+    /// <summary>Returns whether a directory is a node's data directory, or a copy of one.</summary>
+    /// <param name="directory">The directory. The result is false if it is unreadable.</param>
+    /// <param name="isRunning">Whether a node has locked the directory.</param>
+    bool IsDataDirectory(TreePath directory, out bool isRunning);
 }
 
 /// <summary>An open regular file.</summary>

@@ -6,8 +6,8 @@ namespace Graft.Run.Files;
 /// </summary>
 /// <remarks>
 /// A local file is overwritten or deleted only if the manifest shows that its contents were replicated, by a log entry
-/// that the replica has applied. Any other file is moved aside. Databases, their companions and excluded paths are left
-/// alone.
+/// that the replica has applied. Any other file is moved aside. Databases, their companions, excluded paths and
+/// <see cref="ForeignFiles"/> are left alone.
 /// </remarks>
 internal sealed class TreeMirror(SyncContext context)
 {
@@ -29,6 +29,8 @@ internal sealed class TreeMirror(SyncContext context)
     private ILocalTree Local => context.Local;
 
     private MovedCopies Moved => field ??= new MovedCopies(context, BeginChange);
+
+    private ForeignFiles Foreign => field ??= new ForeignFiles(context, IsUnreplicated);
 
     /// <summary>Returns whether the tree has all of a root, and no run has bypassed it since the import.</summary>
     internal static bool IsComplete(ITreeReader tree, TreePath root) =>
@@ -53,14 +55,13 @@ internal sealed class TreeMirror(SyncContext context)
     internal void Update(CancellationToken cancellation)
     {
         (_failure, _cancellation) = (null, cancellation);
+        Foreign.BeginPass();
         _mirrored.RemoveWhere(root => !IsComplete(context.Tree, root));
         TreePath[] changed =
         [
             .. context.Tree.ChangedSince(_cursor, out _cursor).Where(path => _mirrored.Contains(path.Root)),
         ];
-        Array.ForEach(changed, path =>
-            Moved.Park(path, (old, status) => !IsIgnored(old, isDirectory: false) && MayDiscard(old, status))
-        );
+        Array.ForEach(changed, path => Moved.Park(path, MayPark));
         Array.ForEach(changed, path => Visit(path, isDeep: false));
         Array.ForEach(Moved.TakeUnused(), path => Visit(path, isDeep: false));
         TreePath[] added =
@@ -80,6 +81,13 @@ internal sealed class TreeMirror(SyncContext context)
         {
             context.Manifest.MarkVerified(context.NowNs);
         }
+    }
+
+    private bool MayPark(TreePath path, LocalStatus status)
+    {
+        Foreign.ThrowIfInDataDirectory(path, status);
+        Foreign.ThrowIfLocked(path);
+        return !IsIgnored(path, isDirectory: false) && MayDiscard(path, status);
     }
 
     private void Visit(TreePath path, bool isDeep)
@@ -112,6 +120,7 @@ internal sealed class TreeMirror(SyncContext context)
 
     private void Write(TreePath path, TreeEntry entry, LocalStatus status, bool isDeep)
     {
+        Foreign.ThrowIfInDataDirectory(path, status);
         switch (entry.Kind)
         {
             case TreeEntryKind.Directory:
@@ -265,6 +274,7 @@ internal sealed class TreeMirror(SyncContext context)
     private void Patch(TreePath path, in LocalStatus status, ITreeContent content)
     {
         const ushort OwnerReadsAndWrites = 0x180;
+        Foreign.ThrowIfLocked(path);
         ulong version = context.Manifest.FindVerifiedVersion(path, status);
         context.Manifest.BeginWriting(path, status);
         Local.SetAttributes(path, status.Attributes with { Mode = OwnerReadsAndWrites });
@@ -276,6 +286,7 @@ internal sealed class TreeMirror(SyncContext context)
     // Readers on this machine see either the old file or the new one.
     private void Replace(TreePath path, LocalStatus status, ITreeContent content, bool isReplicated)
     {
+        Foreign.ThrowIfLocked(path);
         BeginChange(path.Parent);
         TreePath temporary = path.Parent.Child(".graft-mirror"u8);
         while (context.Tree.TryFind(temporary, out _) || Local.Stat(temporary).Kind != LocalKind.Missing)
@@ -369,6 +380,7 @@ internal sealed class TreeMirror(SyncContext context)
             )
         )
         {
+            Foreign.ThrowIfLocked(database);
             BeginChange(database.Parent);
             Array.ForEach(files, file => Local.Delete(file.Path));
         }
@@ -402,6 +414,8 @@ internal sealed class TreeMirror(SyncContext context)
             return;
         }
 
+        Foreign.ThrowIfInDataDirectory(path, status);
+        Foreign.ThrowIfLocked(path);
         BeginChange(path.Parent);
         if (status.Kind == LocalKind.Directory)
         {
@@ -423,6 +437,9 @@ internal sealed class TreeMirror(SyncContext context)
 
     private static bool HasData(in LocalStatus status) =>
         status.Kind == LocalKind.Link || status is { Kind: LocalKind.File, Size: > 0 };
+
+    private bool IsUnreplicated(TreePath path, LocalStatus status) =>
+        HasData(status) && !IsIgnored(path, isDirectory: false) && !IsDatabase(path) && !IsReplicated(path, status);
 
     private bool MayDiscard(TreePath path, in LocalStatus status) =>
         IsReplicated(path, status) && FindUnreplicatedWal(path) is null;

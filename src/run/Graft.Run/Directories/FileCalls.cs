@@ -130,6 +130,17 @@ internal static unsafe class FileCalls
         return found >= 0 ? found : long.MaxValue;
     }
 
+    /// <summary>Returns whether another descriptor has an exclusive lock of flock(2), which can't be queried.</summary>
+    internal static bool HasExclusiveFlock(int descriptor)
+    {
+        const int SharedWithoutWaiting = 5;
+        const int Unlock = 8;
+        const int WouldBlock = 11;
+        bool isLocked = Call(Number.Flock, descriptor, SharedWithoutWaiting) < 0 && Linux.Error == WouldBlock;
+        Call(Number.Flock, descriptor, Unlock);
+        return isLocked;
+    }
+
     /// <summary>Returns whether a descriptor has a priority event, without waiting (poll(2)).</summary>
     internal static bool HasPriorityEvent(int descriptor)
     {
@@ -377,6 +388,7 @@ internal static unsafe class FileCalls
         Poll = 7,
         Seek = 8,
         FileControl = 72,
+        Flock = 73,
         FileSystemStatus = 138,
         ReadDirectory = 217,
         WatcherAdd = 254,

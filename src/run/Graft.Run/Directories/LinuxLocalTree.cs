@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Graft.Run.Files;
 using Graft.Run.Supervisor;
+using Graft.Storage;
 
 namespace Graft.Run;
 
@@ -215,6 +216,23 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
     public IEnumerable<ulong> ListWritten(TreePath root) =>
         WriterSearch.List().Select(file => file.ToLocal(_roots[root].Device).Inode);
 
+    public bool IsLocked(TreePath database) => Probe(database, static file => LockedDatabase.IsLocked(file.Descriptor));
+
+    public bool IsDataDirectory(TreePath directory, out bool isRunning)
+    {
+        bool hasIdentity = Probe(ChildOf(DirectoryIdentity.Path), static file =>
+        {
+            Span<byte> start = stackalloc byte[DirectoryIdentity.Magic.Length];
+            return start[..file.Read(0, start)].SequenceEqual(DirectoryIdentity.Magic);
+        });
+        isRunning =
+            hasIdentity
+            && Probe(ChildOf(DirectoryIdentity.LockPath), static file => FileCalls.HasExclusiveFlock(file.Descriptor));
+        return hasIdentity;
+
+        TreePath ChildOf(string name) => directory.Child(Encoding.UTF8.GetBytes(name));
+    }
+
     /// <summary>Opens the file at a real path as if it were at its future path. Returns null on failure.</summary>
     internal ILocalFile? OpenIncoming(TreePath target, byte[] source) =>
         FileCalls.Open(FileCalls.WorkingDirectory, source, FileCalls.DoNotFollow | Linux.DoNotWait) is >= 0 and int file
@@ -322,6 +340,20 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
 
     private LinuxFile ToFile(Descriptor opened, TreePath path) =>
         new(opened.Number, _roots[path.Root].Device, () => Describe(path));
+
+    // Returns false if the file is missing or unreadable. The mirror can replace a file that it can't read.
+    private bool Probe(TreePath path, Func<LinuxFile, bool> test)
+    {
+        try
+        {
+            using var file = (LinuxFile?)Open(path, isWritable: false);
+            return file is not null && test(file);
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
 
     private string? CheckDirectory(int descriptor, Func<string> describe) =>
         _shared?.Check(descriptor, describe) ?? _synchronous?.Check(descriptor, describe);

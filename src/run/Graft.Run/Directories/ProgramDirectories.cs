@@ -1,3 +1,4 @@
+using System.Text;
 using Graft.Run.Files;
 using Graft.Run.Supervisor;
 using Graft.Storage;
@@ -286,12 +287,21 @@ internal sealed class ProgramDirectories : IDisposable
         try
         {
             _local.Reopen();
+            byte[] identity = Encoding.UTF8.GetBytes(DirectoryIdentity.Path);
             SyncContext context = _context with { Roots = [.. added.Select(static root => TreePath.Of(root.Name))] };
             await DirectoryRun.RunIsolatedAsync(async () =>
             {
-                foreach ((TreePath path, _) in context.Roots.SelectMany(ListFiles).Where(IsStandbyFile))
+                foreach ((TreePath path, LocalStatus status) in context.Roots.SelectMany(ListFiles))
                 {
-                    _local.Delete(path);
+                    if (IsStandbyFile((path, status)))
+                    {
+                        _local.Delete(path);
+                    }
+                    else if (path.Name.Span.SequenceEqual(identity) && _local.IsDataDirectory(path.Parent, out _))
+                    {
+                        // The other node's data and credentials would reach every machine and backup of this cluster.
+                        throw ForeignFiles.DataDirectoryError(_local.Describe(path.Parent));
+                    }
                 }
 
                 // The application may have used the databases of a dropped root without replication.

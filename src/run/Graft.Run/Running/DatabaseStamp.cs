@@ -15,7 +15,8 @@ internal readonly record struct DatabaseStamp(FileStamp Main, FileStamp Wal, Fil
         new(StampOf(path), StampOf(path + "-wal"), StampOf(path + "-journal"));
 
     private static FileStamp StampOf(string path) =>
-        Linux.TryExamine(Encoding.UTF8.GetBytes($"{path}\0"), isLink: true, out FileStatus status)
+        SupervisorCommand.UnsupportedReason is null
+        && Linux.TryExamine(Encoding.UTF8.GetBytes($"{path}\0"), isLink: true, out FileStatus status)
             ? status.Stamp
             : default;
 }

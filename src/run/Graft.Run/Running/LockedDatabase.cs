@@ -1,9 +1,10 @@
+using Graft.Pages;
 using Graft.Run.Supervisor;
 using Microsoft.Win32.SafeHandles;
 
 namespace Graft.Run;
 
-/// <summary>Keeps SQLite connections away from a standby's database while Graft examines and replaces it.</summary>
+/// <summary>Keeps SQLite connections away from a database while Graft examines and replaces it.</summary>
 internal sealed class LockedDatabase : IDisposable
 {
     // PENDING_BYTE, RESERVED_BYTE and the shared range in SQLite's os.h. Every transaction locks a part of this range,
@@ -19,13 +20,24 @@ internal sealed class LockedDatabase : IDisposable
     private readonly DatabaseStamp _stamp;
     private readonly SafeFileHandle? _file;
     private readonly bool _isReadOnly;
+    private readonly bool _isInUse;
 
     /// <param name="path">The main file, which needn't exist.</param>
     /// <exception cref="IOException">Another process is using the database.</exception>
     internal LockedDatabase(string path)
+        : this(path, DatabaseStamp.Read(path))
     {
-        (_path, _stamp) = (path, DatabaseStamp.Read(path));
-        if (!File.Exists(path))
+        if (_isInUse)
+        {
+            Dispose();
+            throw InUse(path);
+        }
+    }
+
+    private LockedDatabase(string path, DatabaseStamp stamp)
+    {
+        (_path, _stamp) = (path, stamp);
+        if (!File.Exists(path) || SupervisorCommand.UnsupportedReason is not null)
         {
             return;
         }
@@ -41,18 +53,43 @@ internal sealed class LockedDatabase : IDisposable
             _isReadOnly = true;
         }
 
-        if (_isReadOnly ? Exclusive.Test(Descriptor).Kind != LockKind.None : !Exclusive.TrySet(Descriptor))
-        {
-            _file.Dispose();
-            throw new IOException("Another process has the database open. Stop that process.");
-        }
+        _isInUse = _isReadOnly ? IsLocked(Descriptor) : !Exclusive.TrySet(Descriptor);
     }
 
     internal bool Exists => _file is not null;
 
     private int Descriptor => (int)_file!.DangerousGetHandle();
 
-    public void Dispose() => _file?.Dispose();
+    public void Dispose()
+    {
+        if (_file is { IsClosed: false })
+        {
+            // Closing isn't enough, because a starting child process has a copy of the descriptor until its exec.
+            new FileLock { Kind = LockKind.None }.TrySet(Descriptor);
+            _file.Dispose();
+        }
+    }
+
+    /// <summary>Returns whether another connection has one of SQLite's locks on an open file.</summary>
+    internal static bool IsLocked(int descriptor) => Exclusive.Test(descriptor).Kind != LockKind.None;
+
+    internal static IOException InUse(string path) =>
+        new($"{path} is locked, because another process has the database open. Stop that process.");
+
+    /// <summary>Deletes a database and its sidecars, unless they are locked or have changed.</summary>
+    /// <param name="path">The main file, which needn't exist.</param>
+    /// <param name="stamp">The metadata from before the caller examined the contents.</param>
+    internal static bool TryDelete(string path, DatabaseStamp stamp)
+    {
+        using var database = new LockedDatabase(path, stamp);
+        if (database._isInUse || DatabaseStamp.Read(path) != stamp)
+        {
+            return false;
+        }
+
+        SqliteFiles.Delete(path);
+        return true;
+    }
 
     /// <summary>Detects a writer that ignores SQLite's locks, such as <c>cp</c>.</summary>
     /// <exception cref="IOException">The files have changed since they were locked.</exception>

@@ -14,7 +14,8 @@ namespace Graft.Run;
 /// </summary>
 /// <remarks>
 /// A file is replaced only if its contents were replicated. Any other file is adopted as the initial contents if the
-/// cluster doesn't have that database yet, and is moved aside otherwise.
+/// cluster doesn't have that database yet, and is moved aside otherwise. A locked file is never deleted, because a
+/// connection in WAL mode would keep committing to it without an error.
 /// </remarks>
 internal sealed class ProgramFiles : IDisposable
 {
@@ -164,13 +165,13 @@ internal sealed class ProgramFiles : IDisposable
         }
     }
 
-    /// <summary>Prepares the files for a run. No process may have them open.</summary>
+    /// <summary>Prepares the files for a run. The previous run must have ended.</summary>
     /// <param name="databases">The named databases of the run.</param>
     /// <param name="source">The replicated pages.</param>
     /// <param name="hasDirectories">Whether to rebuild the databases in the replicated directories too.</param>
     /// <param name="cancellation">Cancels the operation.</param>
     /// <returns>The real paths of the files that were rebuilt from the replicated pages.</returns>
-    /// <exception cref="IOException">A file can't be created or moved.</exception>
+    /// <exception cref="IOException">A file can't be created or moved, or another process is using it.</exception>
     internal string[] Make(
         IReadOnlyList<ProgramDatabase> databases,
         PageSource source,
@@ -251,6 +252,7 @@ internal sealed class ProgramFiles : IDisposable
     /// be in progress.
     /// </summary>
     /// <returns>False if the files must be kept, or were never a database.</returns>
+    /// <exception cref="IOException">Another process is using the database.</exception>
     internal bool TryDeleteReplicated(string name, CancellationToken cancellation)
     {
         if (Find(name) is not { } database)
@@ -264,6 +266,7 @@ internal sealed class ProgramFiles : IDisposable
             return true;
         }
 
+        var stamp = DatabaseStamp.Read(path);
         if (
             !File.Exists(RecordPathOf(name))
             || !ContentOf(database).Covers(path, ContentDigest.Compute(path, hashes: null, cancellation))
@@ -272,7 +275,11 @@ internal sealed class ProgramFiles : IDisposable
             return false;
         }
 
-        SqliteFiles.Delete(path);
+        if (!LockedDatabase.TryDelete(path, stamp))
+        {
+            throw LockedDatabase.InUse(path);
+        }
+
         File.Delete(RecordPathOf(name));
         return true;
     }
@@ -428,11 +435,18 @@ internal sealed class ProgramFiles : IDisposable
         ReplicatedContent content = ContentOf(database);
         List<ulong> hashes = [];
         ulong checksum = 0;
+        var stamp = DatabaseStamp.Read(path);
         ulong? old = ContentDigest.Compute(path, hashes, cancellation, (number, page) =>
             checksum = unchecked(checksum + PageHash.Of(number, page))
         );
         bool isHalfMoved = _aside.IsHalfMoved(path, SuffixOf(database));
         bool mustKeep = HasData(path) && (isHalfMoved || !content.Covers(path, old));
+        if (mustKeep)
+        {
+            // Fails if the process that wrote the data may still be using it. A mere reader must not block a failover.
+            new LockedDatabase(path).Dispose();
+        }
+
         source.Tree.TryFind(TreePath.Of(database.Name), out TreeEntry entry);
         FileOwnership? ownership = DatabaseOwnership.Choose(path, entry.Attributes, isLocalFileTrusted: !mustKeep);
 
@@ -453,11 +467,8 @@ internal sealed class ProgramFiles : IDisposable
             return;
         }
 
-        if (!mustKeep)
-        {
-            // Delete the old file first, so that the disk doesn't need space for both files.
-            SqliteFiles.Delete(path);
-        }
+        // Delete the old file first, so that the disk doesn't need space for both files.
+        bool isDeleted = !mustKeep && LockedDatabase.TryDelete(path, stamp);
 
         // Build the file under a temporary name. Otherwise a crash could leave an incomplete database that the next
         // start would have to preserve.
@@ -467,12 +478,11 @@ internal sealed class ProgramFiles : IDisposable
             source.MakeFile(database.Name, fresh, cancellation);
             DatabaseOwnership.Apply(fresh, ownership);
             ulong replicated = content.Begin(fresh, cancellation);
-            if (mustKeep && (isHalfMoved || old != replicated))
+            if (!isDeleted && (isHalfMoved || old != replicated || !LockedDatabase.TryDelete(path, stamp)))
             {
                 MoveAside(database);
             }
 
-            SqliteFiles.Delete(path);
             MarkKnown(database);
             content.Save();
             SqliteFiles.Place(fresh, path, replaces: false);

@@ -136,19 +136,46 @@ public sealed partial class ProgramFilesTests
     {
         byte[] page = await RunHereAsync();
         await CommitAsync();
-        using SafeFileHandle connection = File.OpenHandle(FilePath, share: FileShare.ReadWrite);
-        var shared = new FileLock
-        {
-            Kind = LockKind.Read,
-            Start = 0x40000002,
-            Length = 510,
-        };
-        Assert.True(shared.TrySet((int)connection.DangerousGetHandle()));
+        using var connection = new OutsideConnection(FilePath);
 
         string problem = StandBy(Open());
 
         Assert.Equal(page, ReadBytes(FilePath));
         Assert.EndsWith("has the database open. Stop that process.", problem, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_run_does_not_start_while_another_process_uses_a_database_with_other_data()
+    {
+        await RunHereAsync();
+        byte[] other = Transaction.DrawFirstPage(_random, 1);
+        WriteBytes(FilePath, other);
+        using (new OutsideConnection(FilePath))
+        {
+            IOException failure = Assert.Throws<IOException>(() => Make(Open()));
+
+            Assert.StartsWith($"{FilePath} is locked", failure.Message, StringComparison.Ordinal);
+            Assert.Equal(["shop.db"], FilesOfShop);
+        }
+
+        Make(Open());
+        Assert.Equal(other, ReadBytes(Aside));
+    }
+
+    [Fact]
+    public async Task A_run_keeps_the_files_to_which_an_outside_connection_can_still_commit()
+    {
+        await RunHereAsync();
+        byte[] newer = await CommitAsync();
+        using var connection = new OutsideConnection(FilePath);
+        using SafeFileHandle wal = File.OpenHandle(FilePath + "-wal", FileMode.Create, FileAccess.Write);
+        Assert.Throws<IOException>(() => Open().TryDeleteReplicated(Shop.Name, TestContext.Current.CancellationToken));
+
+        Make(Open());
+        await RandomAccess.WriteAsync(wal, "commits"u8.ToArray(), 0, TestContext.Current.CancellationToken);
+
+        Assert.Equal(newer, ReadBytes(FilePath));
+        Assert.Equal(("commits", 1), (Read(Aside + "-wal"), Open().DescribeUnreplicated().Count));
     }
 
     [Fact]
@@ -162,6 +189,19 @@ public sealed partial class ProgramFilesTests
         Write(FilePath + "-wal", "commits");
 
         Assert.Throws<IOException>(locked.ThrowIfChanged);
+    }
+
+    [Fact]
+    public void A_database_that_changed_after_it_was_examined_is_not_deleted()
+    {
+        Prerequisite.RequireLinuxX64();
+        Write(FilePath, "the shop");
+        var stamp = DatabaseStamp.Read(FilePath);
+        Write(FilePath + "-wal", "commits");
+
+        Assert.False(LockedDatabase.TryDelete(FilePath, stamp));
+
+        Assert.Equal(["shop.db", "shop.db-wal"], FilesOfShop);
     }
 
     [Theory]
