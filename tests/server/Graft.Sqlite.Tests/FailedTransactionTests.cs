@@ -77,6 +77,56 @@ public sealed class FailedTransactionTests
     }
 
     [Theory]
+    [InlineData("1|-1|2|DROP TABLE t|3", "1 2", "+-+-")]
+    [InlineData("1|nonsense|2; /* old */ drop table if exists main.t; 3|4", "1 2", "+-+-")]
+    [InlineData("1|ALTER TABLE t ADD m|UPDATE t SET m = x|ALTER TABLE t DROP n|2", "1", "++--")]
+    [InlineData("1|-1|BEGIN|2|DROP TABLE t|COMMIT|3", "1", "+-++-")]
+    [InlineData("CREATE VIRTUAL TABLE f USING fts5(x)|-1|DROP TABLE f|1", "", "+--")]
+    [InlineData("DROP TABLE IF EXISTS u|CREATE TABLE u(x)|-1|DROP TABLE IF EXISTS u|1", "", "++--")]
+    public async Task A_drop_after_a_failure_is_refused_and_stops_the_request(
+        string script,
+        string stored,
+        string results
+    )
+    {
+        await using TestDatabase database = await OpenAsync();
+
+        SqlAnswer[] answers = await database.ExecuteAsync(RequestOf(script), RequestOf("DROP TABLE typed|SELECT 1"));
+
+        Assert.Equal((results, "++"), (Describe(answers[0]), Describe(answers[1])));
+        Assert.Equal(SqlErrors.DropAfterFailure, Assert.IsType<SqlFailure>(answers[0].Results[^1]).Message);
+        Assert.Equal($"'{stored}'", await database.RowsAsync(Stored));
+    }
+
+    [Theory]
+    [InlineData("DROP TABLE typed|-1|1", "+-+")]
+    [InlineData("-1|DROP TABLE IF EXISTS missing|DROP TABLE missing|1", "-+-+")]
+    [InlineData("CREATE INDEX i ON t(n); CREATE VIEW v AS SELECT 1|-1|DROP INDEX i; DROP VIEW v", "++-++")]
+    [InlineData("-1|ALTER TABLE t ADD m|ALTER TABLE t RENAME TO u", "-++")]
+    public async Task Schema_changes_that_drop_no_data_after_a_failure_still_run(string script, string results)
+    {
+        await using TestDatabase database = await OpenAsync();
+
+        Assert.Equal(results, Describe((await database.ExecuteAsync(RequestOf(script)))[0]));
+    }
+
+    [Theory]
+    [InlineData("1|-1|DROP TABLE t|2")]
+    [InlineData("CREATE TEMP TABLE u(x)|1|-1|DROP TABLE u|2")]
+    public async Task In_an_interactive_transaction_a_failure_prevents_only_the_drops_of_its_call(string script)
+    {
+        await using TestDatabase database = await OpenAsync();
+        using TestTransaction transaction = await TestTransaction.BeginAsync(database);
+
+        string refused = transaction.Execute(RequestOf(script));
+        transaction.Execute(RequestOf("DROP TABLE typed|DROP TABLE IF EXISTS u|3"));
+
+        Assert.EndsWith(SqlErrors.DropAfterFailure, refused, StringComparison.Ordinal);
+        Assert.Equal("", await transaction.CommitAsync());
+        Assert.Equal("'1 3'", await database.RowsAsync(Stored));
+    }
+
+    [Theory]
     [InlineData("SAVEPOINT a; 1; RELEASE a", "1")]
     [InlineData("SAVEPOINT Aa; 1; ROLLBACK TO aA; 2; RELEASE SAVEPOINT \"aa\"", "2")]
     [InlineData("SAVEPOINT a; 1; SAVEPOINT b; 2; SAVEPOINT c; 3; ROLLBACK TO b; 4; RELEASE a; 5", "1 4 5")]
@@ -150,9 +200,11 @@ public sealed class FailedTransactionTests
     {
         await using TestDatabase database = await OpenAsync(RuleSets.Seventh);
 
-        SqlAnswer answer = (await database.ExecuteAsync(RequestOf("BEGIN; 1; -1; 2; COMMIT|SAVEPOINT a|3")))[0];
+        SqlAnswer answer = (
+            await database.ExecuteAsync(RequestOf("BEGIN; 1; -1; 2; COMMIT|SAVEPOINT a|3|DROP TABLE typed"))
+        )[0];
 
-        Assert.Equal(("++-++-+", null), (Describe(answer), answer.RolledBackFrom));
+        Assert.Equal(("++-++-++", null), (Describe(answer), answer.RolledBackFrom));
         Assert.Equal("'1 2 3'", await database.RowsAsync(Stored));
     }
 

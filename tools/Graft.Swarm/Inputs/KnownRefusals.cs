@@ -41,6 +41,7 @@ internal static class KnownRefusals
             .Select(static property => (string)property.GetValue(Errors)!)
             // The reference database must report these too.
             .Except([Errors.TooManyParameterValues, Errors.NulCharacter], StringComparer.Ordinal),
+        SqlErrors.DropAfterFailure,
         .. Others,
     ];
 

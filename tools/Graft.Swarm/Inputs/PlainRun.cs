@@ -50,7 +50,10 @@ internal sealed class PlainRun(
     /// <summary>Whether the request is a query, whose items are independent although they share a snapshot.</summary>
     internal bool IsQuery { get; init; }
 
-    private bool IsOver => (_hasFailed && request.AllOrNothing) || (isOpen && connection.IsAutocommit);
+    private bool IsOver =>
+        (_hasFailed && request.AllOrNothing)
+        || (isOpen && connection.IsAutocommit)
+        || (Results is [.., SqlFailure last] && last.Message == SqlErrors.DropAfterFailure);
 
     internal void RunAll()
     {

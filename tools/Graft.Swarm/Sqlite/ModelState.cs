@@ -34,8 +34,21 @@ internal sealed record ModelState
     {
         ModelState state = this;
         wrong = null;
+        bool followsFailure = false;
         foreach ((ModelStep step, SqlResult answer) in steps)
         {
+            // Rule set 8 refuses a drop after a failure in the same request or call, whose first item is 0.
+            followsFailure &= answer.Item > 0;
+            if (
+                followsFailure
+                && step.Kind == StepKind.DropSpare
+                && (answer as SqlFailure)?.Message == SqlErrors.DropAfterFailure
+            )
+            {
+                continue;
+            }
+
+            followsFailure |= answer is SqlFailure;
             (state, string expected) = state.Run(step, IdIn(answer));
             string actual = Show(step, answer);
             if (actual != expected)

@@ -37,8 +37,9 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
 
     /// <summary>
     /// Whether the first error rolls back all statements and ends the request. Otherwise an error ends only its SQL
-    /// text, or rolls back the open transaction and ends the request (<see cref="SqlAnswer.RolledBackFrom"/>). Always
-    /// true if any statement has a <see cref="SqlStatement.ExpectedRowCount"/>.
+    /// text, or rolls back the open transaction and ends the request (<see cref="SqlAnswer.RolledBackFrom"/>). After
+    /// an error, <c>DROP TABLE</c> and <c>DROP COLUMN</c> fail and end the request. Always true if any statement has a
+    /// <see cref="SqlStatement.ExpectedRowCount"/>.
     /// </summary>
     public bool AllOrNothing
     {

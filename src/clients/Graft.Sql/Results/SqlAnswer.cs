@@ -3,7 +3,7 @@ namespace Graft.Sqlite;
 /// <summary>The result of a SQL request or query.</summary>
 /// <param name="Results">
 /// One result per executed statement, in order. A SQL text stops at its first error. An error in a transaction or in an
-/// all-or-nothing request also ends the list.
+/// all-or-nothing request also ends the list, and so does a drop that is refused because of an earlier error.
 /// </param>
 /// <param name="Steps">
 /// The number of SQLite virtual machine steps that the statements used. Normally reported as zero to an account with

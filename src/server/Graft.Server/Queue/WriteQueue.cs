@@ -169,7 +169,8 @@ internal sealed partial class WriteQueue : IAsyncDisposable
         return count;
     }
 
-    // A statement that begins, ends or configures a transaction would also affect the requests merged with it.
+    // A statement that begins, ends or configures a transaction would also affect the requests merged with it. A drop
+    // would be refused after another request's failure.
     private static bool CanMerge(SqlRequest request) =>
         request is { User: null, AllOrNothing: false, BindStrictly: false, StepBudget: SqlRequest.DefaultStepBudget }
         && !request.Statements.Any(static statement => ActsOnOthers().IsMatch(statement.Sql));
@@ -177,7 +178,7 @@ internal sealed partial class WriteQueue : IAsyncDisposable
     // No match timeout: a process suspended mid-match would time out, and the exception would kill the queue. The
     // pattern doesn't backtrack.
     [GeneratedRegex(
-        @"\b(?:BEGIN|START|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|PRAGMA|VACUUM|"
+        @"\b(?:BEGIN|START|COMMIT|END|ROLLBACK|SAVEPOINT|RELEASE|PRAGMA|VACUUM|DROP|"
             + @"last_insert_rowid|changes|total_changes)\b",
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant,
         matchTimeoutMilliseconds: Timeout.Infinite

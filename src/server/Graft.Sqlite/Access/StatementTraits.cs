@@ -88,6 +88,9 @@ internal enum StatementTraits : long
     /// <summary>The statement drops a table or an index.</summary>
     DropsTree = 1L << 43,
 
+    /// <summary>The statement drops an existing table of any kind, or a column.</summary>
+    DropsData = 1L << 44,
+
     /// <summary>May delete or overwrite values in the main schema's tables, directly or through a trigger.</summary>
     OverwritesMain = 1L << 50,
 

@@ -245,6 +245,7 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
                 return Refuse(conflict);
             case AuthorizerAction.Function when OwnNames.Is(second, "sqlite_drop_column"u8):
                 // SQLite 3.35 does not call the authorizer for DROP COLUMN itself.
+                Traits |= StatementTraits.DropsData;
                 return AuthorizeSchemaChange(AuthorizerAction.AlterTable, "main"u8, _prepared.Altered, default);
             case AuthorizerAction.Function when OwnNames.Is(second, "graft_id"u8):
                 Traits |= StatementTraits.AsksForIds;
@@ -539,6 +540,11 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
     {
         Traits |= StatementTraits.ChangesSchema;
         Traits |= action is AuthorizerAction.DropTable or AuthorizerAction.DropIndex ? StatementTraits.DropsTree : 0;
+        if (action is AuthorizerAction.DropTable or AuthorizerAction.DropTempTable or AuthorizerAction.DropVirtualTable)
+        {
+            Traits |= StatementTraits.DropsData;
+        }
+
         switch (action)
         {
             case AuthorizerAction.CreateTempIndex

@@ -28,6 +28,9 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     /// <summary>Whether that failure occurred inside a request's transaction, even if SQLite has ended it.</summary>
     internal bool HasTransactionFailed { get; private set; }
 
+    /// <summary>Whether a drop was refused, which ends the request or the current call.</summary>
+    internal bool HasRefusedDrop { get; private set; }
+
     /// <summary>The index of the first result that a failure has rolled back; null if there is none.</summary>
     internal int? RolledBackFrom { get; set; }
 
@@ -64,7 +67,7 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     /// <summary>Starts again at the first item, with no failed statement.</summary>
     internal void ForgetFailures()
     {
-        HasFailed = false;
+        (HasFailed, HasRefusedDrop) = (false, false);
         BeginItem(0);
     }
 
@@ -124,6 +127,13 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
             Encoding.UTF8.GetBytes(session.Errors.RowCountMismatch(mismatch)),
             mismatch
         );
+    }
+
+    // The later items expect the drop to have happened. For example, they would copy rows back into a full table.
+    internal void RefuseDrop()
+    {
+        Fail(ResultCode.Abort, SqlErrors.DropAfterFailure);
+        HasRefusedDrop = true;
     }
 
     internal void Refuse(int code, string reason) => (RefusalCode, Refusal) = (code, reason);

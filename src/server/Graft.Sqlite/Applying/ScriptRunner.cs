@@ -22,7 +22,7 @@ internal sealed class ScriptRunner(
     {
         ReadOnlyMemory<byte> scanned = default;
         SurplusValues surplus = default;
-        while (outcome.CanContinue() && items.ReadItem())
+        while (outcome.CanContinue() && !outcome.HasRefusedDrop && items.ReadItem())
         {
             RunItem(ref items, progress.Head.BindStrictly && session.Rules.ChecksValuesFirst && surplus.AreIn(items));
             if (!outcome.HasItemFailed || progress.IsInteractive || !outcome.CanContinue())

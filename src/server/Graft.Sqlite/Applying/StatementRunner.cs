@@ -90,6 +90,13 @@ internal sealed class StatementRunner(
             return;
         }
 
+        // The failed statement may have been meant to copy the data, as in a table rebuild.
+        if (outcome.HasFailed && traits.HasFlag(StatementTraits.DropsData) && session.Rules.RefusesDropsAfterFailure)
+        {
+            outcome.RefuseDrop();
+            return;
+        }
+
         Execute(statement, traits, cost, standsAlone, ordinal);
     }
 

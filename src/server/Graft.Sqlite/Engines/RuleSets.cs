@@ -242,6 +242,7 @@ internal static class RuleSets
         Number = 8,
         ReleasedAs = null,
         AbortsFailedTransactions = true,
+        RefusesDropsAfterFailure = true,
         ChecksValuesFirst = true,
         ComparesRequests = true,
         ChecksAllValueTypes = true,

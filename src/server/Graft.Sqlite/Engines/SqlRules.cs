@@ -463,6 +463,12 @@ internal sealed record SqlRules
     public bool AbortsFailedTransactions { get; init; }
 
     /// <summary>
+    /// After a failed statement, <c>DROP TABLE</c> and <c>DROP COLUMN</c> fail and stop the request or call. Earlier
+    /// sets run them.
+    /// </summary>
+    public bool RefusesDropsAfterFailure { get; init; }
+
+    /// <summary>
     /// An item of a strict request that has surplus values fails before it runs. Earlier sets run the item, keep its
     /// changes, and add the error afterwards.
     /// </summary>

@@ -259,6 +259,10 @@ internal partial class SqlErrors
 
     internal static string RolledBack => "the transaction was rolled back, and the rest of the request didn't run";
 
+    internal static string DropAfterFailure =>
+        "DROP TABLE and DROP COLUMN aren't allowed after a failed statement, which may have been meant to copy the "
+        + "data. The rest of the request didn't run; correct that statement, or send the drop in its own request";
+
     internal virtual string SavepointNotAllowed =>
         "SAVEPOINT, RELEASE and ROLLBACK TO aren't allowed outside an interactive transaction; "
         + "make the request atomic, or send BEGIN … COMMIT in one request";

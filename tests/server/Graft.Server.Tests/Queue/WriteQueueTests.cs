@@ -126,7 +126,8 @@ public sealed class WriteQueueTests : IAsyncLifetime
     [InlineData("begin")]
     [InlineData("-- x\\nROLLBACK")]
     [InlineData("PRAGMA defer_foreign_keys=1")]
-    public async Task Transaction_control_statements_get_their_own_log_entry(string sql)
+    [InlineData("DROP TABLE t")]
+    public async Task Transaction_control_statements_and_drops_get_their_own_log_entry(string sql)
     {
         var gate = new TaskCompletionSource();
         _server.Database.Gate = gate.Task;

@@ -42,6 +42,27 @@ public sealed class FailedTransactionApiTests
     }
 
     [Fact]
+    public async Task A_rebuild_whose_copy_fails_keeps_the_table()
+    {
+        await using SqliteServer server = await StartAsync();
+
+        string response = await server.Client.PostAsync(
+            "/db/execute",
+            """
+            ["INSERT INTO t VALUES (1)", "CREATE TABLE u(n)", "INSERT INTO u SELECT m FROM t", "DROP TABLE t",
+             "ALTER TABLE u RENAME TO t"]
+            """
+        );
+
+        Assert.EndsWith(
+            $$"""{"error":"no such column: m"},{"error":"{{SqlErrors.DropAfterFailure}}"}]}""",
+            response,
+            StringComparison.Ordinal
+        );
+        Assert.Equal("[[1]]", await StoredAsync(server));
+    }
+
+    [Fact]
     public async Task A_string_that_was_partly_committed_is_not_marked_as_rolled_back()
     {
         await using SqliteServer server = await StartAsync();

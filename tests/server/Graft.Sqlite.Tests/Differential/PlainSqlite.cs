@@ -122,7 +122,7 @@ internal sealed class PlainSqlite : IDisposable
             if (
                 _hasItemFailed
                 && !head.AllOrNothing
-                && (TryAbort(items.Item) || TransactionTracker.LeavesOpen(items.Sql.Span))
+                && (TryAbort(items.Item) || TransactionTracker.LeavesOpen(items.Sql.Span) || HasRefusedDrop(answered))
             )
             {
                 break;
@@ -193,6 +193,10 @@ internal sealed class PlainSqlite : IDisposable
         return true;
     }
 
+    private bool HasRefusedDrop(SqlAnswer answered) =>
+        answered.Results.ElementAtOrDefault(_results - 1) is SqlFailure last
+        && last.Message == SqlErrors.DropAfterFailure;
+
     private void RunContinuing(ReadOnlySpan<byte> sql, int item, SqlCommandHead head, SqlAnswer answered)
     {
         _hasItemFailed = false;
@@ -217,7 +221,11 @@ internal sealed class PlainSqlite : IDisposable
             SqlFailure? refused = _results < answered.Results.Count ? answered.Results[_results] as SqlFailure : null;
             bool isRefused =
                 refused is not null
-                && (refused.Code == ResultCode.Authorization || refused.Message == SqlErrors.Standard.VacuumNotAlone);
+                && (
+                    refused.Code == ResultCode.Authorization
+                    || refused.Message == SqlErrors.Standard.VacuumNotAlone
+                    || refused.Message == SqlErrors.DropAfterFailure
+                );
 
             _session.Measure.LengthOf(rest, out bool isEmpty);
             if (refused?.Message == SqlErrors.Standard.DeferPragmaTooLate && !isEmpty)
