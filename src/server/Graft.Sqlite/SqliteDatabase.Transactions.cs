@@ -66,6 +66,15 @@ public sealed partial class SqliteDatabase
     )
     {
         CallerContext.Leave();
+        return new SqlTransaction(new LocalTransaction(this, await BeginCoreAsync(options, timeout, cancellation)));
+    }
+
+    private async ValueTask<OpenTransaction> BeginCoreAsync(
+        SqlTransactionOptions? options,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
         options = SqlTransactionOptions.Validate(options);
         options = timeout > TimeSpan.Zero ? options with { LockTimeout = timeout } : options;
         await AgreeBeforeAsync(timeout, cancellation);
@@ -97,7 +106,7 @@ public sealed partial class SqliteDatabase
         }
 
         open.BeganAt = fresh.Applied;
-        return new SqlTransaction(new LocalTransaction(this, open));
+        return open;
 
         async ValueTask AskAsync(CancellationToken token)
         {
@@ -135,13 +144,16 @@ public sealed partial class SqliteDatabase
     /// </summary>
     /// <param name="work">
     /// The function to run. It may run several times, so avoid side effects outside the transaction. The function may
-    /// commit or roll back the transaction itself.
+    /// commit or roll back the transaction itself, and must commit in order to keep its changes after a SQL error.
     /// </param>
     /// <param name="options">The transaction's options; null for the defaults.</param>
     /// <param name="attemptsMax">The maximum number of attempts.</param>
     /// <param name="cancellation">Cancels the operation, but not a commit that has already been sent.</param>
     /// <returns>The function's result from the last attempt.</returns>
     /// <exception cref="TransactionConflictException">Every attempt had a conflict.</exception>
+    /// <exception cref="TransactionRefusedException">
+    /// A statement failed, and the function left the transaction open. The transaction was rolled back.
+    /// </exception>
     /// <inheritdoc cref="SqlTransaction.CommitAsync" path="/exception"/>
     public async ValueTask<T> InTransactionAsync<T>(
         Func<SqlTransaction, ValueTask<T>> work,
@@ -156,11 +168,13 @@ public sealed partial class SqliteDatabase
         {
             try
             {
-                await using SqlTransaction transaction = await BeginAsync(options, default, cancellation);
+                OpenTransaction open = await BeginCoreAsync(options, default, cancellation);
+                await using var transaction = new SqlTransaction(new LocalTransaction(this, open));
                 T result = await work(transaction);
                 transaction.ThrowIfBroken();
                 if (transaction.IsOpen)
                 {
+                    ThrowIfFailed(open);
                     await transaction.CommitAsync(default, cancellation);
                 }
 
@@ -229,6 +243,18 @@ public sealed partial class SqliteDatabase
         finally
         {
             open.Settle(failure, isCommitted);
+        }
+    }
+
+    // A SQL error is only a result, which the function may not have checked.
+    private static void ThrowIfFailed(OpenTransaction open)
+    {
+        if (open.FirstFailure is { } failure)
+        {
+            string message =
+                $"a statement failed, so the transaction was rolled back: {failure.Message}. To keep the other "
+                + "statements, call CommitAsync in the function";
+            throw new TransactionRefusedException(failure with { Message = message });
         }
     }
 

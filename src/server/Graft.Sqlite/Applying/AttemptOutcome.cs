@@ -15,8 +15,10 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     /// <summary>The index of the request's item that the next result belongs to.</summary>
     internal int Item { get; private set; }
 
-    /// <summary>Whether a statement of the request or the current call has failed.</summary>
-    internal bool HasFailed { get; private set; }
+    /// <summary>The first failed statement of the request or the current call; null if there is none.</summary>
+    internal SqlFailure? FirstFailure { get; private set; }
+
+    internal bool HasFailed => FirstFailure is not null;
 
     /// <summary>
     /// The failure that ends the current item (<see cref="SqlRules.AbortsFailedTransactions"/>); null if there is none.
@@ -67,7 +69,7 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
     /// <summary>Starts again at the first item, with no failed statement.</summary>
     internal void ForgetFailures()
     {
-        (HasFailed, HasRefusedDrop) = (false, false);
+        (FirstFailure, HasRefusedDrop) = (null, false);
         BeginItem(0);
     }
 
@@ -107,7 +109,7 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
 
     internal void Fail(int code, string message)
     {
-        HasFailed = true;
+        FirstFailure ??= new SqlFailure(Item, code, message);
         ItemFailure = session.Rules.AbortsFailedTransactions ? (code, message) : null;
         HasTransactionFailed |= HasItemFailed && progress is { InTransaction: true, IsInteractive: false };
         if (progress.Traits.HasFlag(StatementTraits.CreatesTemporary))
@@ -120,13 +122,9 @@ internal sealed class AttemptOutcome(WriterSession session, EntryProgress progre
 
     internal void FailForCount(SqlRowCountMismatch mismatch)
     {
-        HasFailed = true;
-        Answer.WriteMismatch(
-            Item,
-            ResultCode.Abort,
-            Encoding.UTF8.GetBytes(session.Errors.RowCountMismatch(mismatch)),
-            mismatch
-        );
+        string message = session.Errors.RowCountMismatch(mismatch);
+        FirstFailure ??= new SqlFailure(Item, ResultCode.Abort, message) { RowCountMismatch = mismatch };
+        Answer.WriteMismatch(Item, ResultCode.Abort, Encoding.UTF8.GetBytes(message), mismatch);
     }
 
     // The later items expect the drop to have happened. For example, they would copy rows back into a full table.

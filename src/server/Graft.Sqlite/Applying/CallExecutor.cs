@@ -33,6 +33,9 @@ internal sealed class CallExecutor(WriterSession session, EntryPipeline pipeline
     /// <summary>Whether a statement in the last call failed.</summary>
     internal bool HasFailed => Outcome.HasFailed;
 
+    /// <summary>The first failed statement of the last call; null if there is none.</summary>
+    internal SqlFailure? FirstFailure => Outcome.FirstFailure;
+
     /// <summary>Whether the result of the last call exceeded the size limit.</summary>
     internal bool HasLongAnswer => Outcome.Answer.IsOverLimit;
 

@@ -43,6 +43,9 @@ internal sealed class TransactionRun(WriterSession session, EntryExecutor? share
     /// <summary>Whether a deferred foreign key is violated.</summary>
     internal bool HasOpenForeignKeys => IsOpen && session.HasOpenForeignKeys();
 
+    /// <inheritdoc cref="CallExecutor.FirstFailure"/>
+    internal SqlFailure? CallFailure => _executor.Calls.FirstFailure;
+
     /// <summary>The total steps of all calls.</summary>
     internal long StepsTaken => _executor.StepsTaken;
 

@@ -125,6 +125,9 @@ internal sealed class OpenTransaction(
             ? reason
             : null;
 
+    /// <summary>The transaction's first failed statement; null if there is none.</summary>
+    internal SqlFailure? FirstFailure { get; private set; }
+
     /// <summary>Whether the last call succeeded and no statement so far may have written.</summary>
     internal bool HasOnlyRead { get; private set; }
 
@@ -363,6 +366,7 @@ internal sealed class OpenTransaction(
             cancellation
         );
         _texts.Add(text);
+        FirstFailure ??= step.CallFailure;
         ReadOnlyMemory<byte> result = step.Result;
 
         // Encoding a long response takes time, and the group's next turn may be deferred to a poller thread.

@@ -8,6 +8,9 @@ internal sealed record TransactionStep
     /// <summary>The result of a call.</summary>
     internal ReadOnlyMemory<byte> Result { get; init; }
 
+    /// <summary>The call's first failed statement, which a streamed <see cref="Result"/> may not contain.</summary>
+    internal SqlFailure? CallFailure { get; init; }
+
     /// <summary>The commit command, or the <see cref="TransactionRun.LocalResult"/>.</summary>
     internal byte[]? Command { get; init; }
 
@@ -50,6 +53,7 @@ internal sealed record TransactionStep
         return new TransactionStep
         {
             Result = result,
+            CallFailure = call is null ? null : run.CallFailure,
             Failure = failure,
             Recorded = run.Calls.Count > before ? run.Calls[^1] : null,
             Inserted = [.. run.Inserted],

@@ -83,6 +83,51 @@ public sealed class OpenTransactionTests
         );
 
     [Fact]
+    public void InTransactionAsync_rolls_back_after_a_failed_statement_unless_the_function_commits() =>
+        Play(
+            static async (_, at) =>
+            {
+                const string Count = "SELECT count(*) FROM parent";
+                await ExecuteAsync(at("a"), Schema);
+
+                // The large result puts the failure into a chunk that the function never reads.
+                SqlRequest request = TestDatabase.Items(
+                    "INSERT INTO parent VALUES (1, 10); INSERT INTO child VALUES (1, 2); SELECT zeroblob(3000000)"
+                );
+                foreach (string node in (string[])["a", "b"])
+                {
+                    await AssertRollsBackAsync(at(node), each => each.ExecuteAsync(request));
+                    await AssertRollsBackAsync(at(node), each => each.StreamAsync(request));
+                }
+
+                Assert.Equal("0", await TextAsync(at("a"), Count));
+                await at("b")
+                    .InTransactionAsync(async each =>
+                    {
+                        await each.ExecuteAsync(request);
+                        return await each.CommitAsync();
+                    });
+                Assert.Equal("1", await TextAsync(at("a"), Count));
+
+                static async Task AssertRollsBackAsync<T>(
+                    SqliteDatabase database,
+                    Func<SqlTransaction, ValueTask<T>> fail
+                )
+                {
+                    TransactionRefusedException refused = await Assert.ThrowsAsync<TransactionRefusedException>(
+                        async () =>
+                            await database.InTransactionAsync(async each =>
+                            {
+                                await fail(each);
+                                return await TextAsync(each, Count);
+                            })
+                    );
+                    Assert.Equal((1, ResultCode.ConstraintForeignKey), (refused.Failure.Item, refused.Failure.Code));
+                }
+            }
+        );
+
+    [Fact]
     [Trait("Tier", "All")]
     public void Twenty_concurrent_inserts_commit_on_the_first_try() =>
         Play(
