@@ -86,6 +86,10 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// <param name="expiresAfter">The time to live. If null, the entry doesn't expire.</param>
     /// <param name="cancellation">Cancels the wait, but not the write.</param>
     /// <returns>The new value.</returns>
+    /// <exception cref="System.Text.Json.JsonException">
+    /// The stored value sets a property that its type neither has nor declares with
+    /// <see cref="GraftRemovedAttribute"/>, or the new value would not survive a JSON round trip.
+    /// </exception>
     ValueTask<TValue> UpdateAsync(
         TKey key,
         Func<TValue?, TValue> change,

@@ -9,7 +9,7 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     : IReplicatedDictionary<TKey, TValue>
     where TKey : IParsable<TKey>
 {
-    private readonly LosslessJson<TValue> _json = new(type);
+    private readonly ValueCodec<TValue> _json = ValueCodec<TValue>.For(type);
 
     public string Name => store.Name;
 
@@ -85,7 +85,8 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         ArgumentNullException.ThrowIfNull(change);
         while (true)
         {
-            ReplicatedEntry<TKey, TValue>? existing = await GetAsync(key, default, cancellation);
+            MapRecord? stored = await store.GetAsync(KeyText<TKey>.Write(key), default, cancellation);
+            ReplicatedEntry<TKey, TValue>? existing = stored is { } record ? ReadForUpdate(key, record) : null;
             TValue value = change(existing is null ? default : existing.Value);
             if (await TrySetAsync(key, value, existing?.Version ?? 0, expiresAfter, cancellation) is not null)
             {
@@ -231,6 +232,18 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         var write = new MapWrite();
         write.Set(KeyText<TKey>.Write(key), _json.Write(value), TtlOf(expiresAfter), Checked(version));
         return await store.WriteAsync(write, cancellation);
+    }
+
+    private ReplicatedEntry<TKey, TValue> ReadForUpdate(TKey key, in MapRecord record)
+    {
+        ReplicatedEntry<TKey, TValue> entry = Read(key, record);
+        return _json.FindLoss(record.Value.Span) is { } loss
+            ? throw new JsonException(
+                $"The value of '{record.Key}' in '{Name}' was not updated, because a property would be lost. {loss} "
+                    + "If a newer release wrote the value, upgrade this instance. Otherwise declare the removed "
+                    + "property with [GraftRemoved]."
+            )
+            : entry;
     }
 
     private ReplicatedEntry<TKey, TValue> Read(TKey key, in MapRecord record)

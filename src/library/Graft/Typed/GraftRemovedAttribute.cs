@@ -7,6 +7,7 @@ namespace Graft;
 /// <remarks>
 /// A removed property is ignored in all commands. A command of a removed kind, or with a removed enum member, can't be
 /// applied, so remove those only when snapshots cover the last such command. Keep the declaration in later releases.
+/// On the value type of a replicated dictionary, the declaration allows an update to drop the property.
 /// </remarks>
 /// <param name="name">The JSON name of the property or enum member, or the discriminator of the derived type.</param>
 [AttributeUsage(

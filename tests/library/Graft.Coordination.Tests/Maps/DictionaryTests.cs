@@ -158,6 +158,28 @@ public sealed class DictionaryTests
         });
 
     [Fact]
+    public void An_update_drops_an_unknown_property_only_if_that_is_unset_or_declared_as_removed() =>
+        Play(static async group =>
+        {
+            IReplicatedDictionary<string, Offer[]> newer = group.OpenDictionary<string, Offer[]>("prices");
+            IReplicatedDictionary<string, Price[]> older = group.OpenDictionary<string, Price[]>("prices");
+            IReplicatedDictionary<string, Reduced[]> later = group.OpenDictionary<string, Reduced[]>("prices");
+            await newer.SetAsync("tea", [new Offer(5, "May")]);
+            await newer.SetAsync("milk", [new Offer(2, null)]);
+
+            JsonException refused = await Assert.ThrowsAsync<JsonException>(() =>
+                older.UpdateAsync("tea", static _ => [new Price(6)]).AsTask()
+            );
+            Assert.Contains("'until'", refused.Message, StringComparison.Ordinal);
+            Assert.Equal([new Offer(5, "May")], (await newer.GetAsync("tea"))!.Value);
+
+            await older.UpdateAsync("milk", static prices => [new Price(prices![0].Amount + 1)]);
+            await later.UpdateAsync("tea", static prices => [new Reduced(prices![0].Amount + 1)]);
+            Assert.Equal([new Offer(3, null)], (await newer.GetAsync("milk"))!.Value);
+            Assert.Equal([new Offer(6, null)], (await newer.GetAsync("tea"))!.Value);
+        });
+
+    [Fact]
     public void A_watch_returns_existing_entries_and_then_each_change() =>
         Play(static async group =>
         {
@@ -287,6 +309,9 @@ public sealed class DictionaryTests
     private sealed record Price(long Amount);
 
     private sealed record Offer(long Amount, string? Until);
+
+    [GraftRemoved("until")]
+    private sealed record Reduced(long Amount);
 
     private sealed record Nothing;
 
