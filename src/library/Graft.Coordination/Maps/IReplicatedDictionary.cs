@@ -83,7 +83,9 @@ public interface IReplicatedDictionary<TKey, TValue>
     /// Computes the new value from the current one, which is the type's default if the entry doesn't exist. Called
     /// again after a concurrent change.
     /// </param>
-    /// <param name="expiresAfter">The time to live. If null, the entry doesn't expire.</param>
+    /// <param name="expiresAfter">
+    /// The time to live. If null, an existing entry keeps its expiration, and a new one doesn't expire.
+    /// </param>
     /// <param name="cancellation">Cancels the wait, but not the write.</param>
     /// <returns>The new value.</returns>
     /// <exception cref="System.Text.Json.JsonException">

@@ -33,7 +33,7 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     )
     {
         CallerContext.Leave();
-        return (await WriteAsync(key, value, null, expiresAfter, cancellation)).Version;
+        return (await WriteAsync(key, value, null, TtlOf(expiresAfter), cancellation)).Version;
     }
 
     public async ValueTask<long?> TrySetAsync(
@@ -45,7 +45,9 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
     )
     {
         CallerContext.Leave();
-        return await WriteAsync(key, value, version, expiresAfter, cancellation) is { IsDone: true, Version: var next }
+        return
+            await WriteAsync(key, value, version, TtlOf(expiresAfter), cancellation)
+                is { IsDone: true, Version: var next }
             ? next
             : null;
     }
@@ -88,7 +90,11 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
             MapRecord? stored = await store.GetAsync(KeyText<TKey>.Write(key), default, cancellation);
             ReplicatedEntry<TKey, TValue>? existing = stored is { } record ? ReadForUpdate(key, record) : null;
             TValue value = change(existing is null ? default : existing.Value);
-            if (await TrySetAsync(key, value, existing?.Version ?? 0, expiresAfter, cancellation) is not null)
+            EntryTtl ttl =
+                expiresAfter is null && existing?.Expires is { } expires
+                    ? new EntryTtl(0, expires.UtcTicks, 0)
+                    : TtlOf(expiresAfter);
+            if ((await WriteAsync(key, value, existing?.Version ?? 0, ttl, cancellation)).IsDone)
             {
                 return value;
             }
@@ -225,12 +231,12 @@ internal sealed class ReplicatedDictionary<TKey, TValue>(MapStore store, JsonTyp
         TKey key,
         TValue value,
         long? version,
-        TimeSpan? expiresAfter,
+        EntryTtl ttl,
         CancellationToken cancellation
     )
     {
         var write = new MapWrite();
-        write.Set(KeyText<TKey>.Write(key), _json.Write(value), TtlOf(expiresAfter), Checked(version));
+        write.Set(KeyText<TKey>.Write(key), _json.Write(value), ttl, Checked(version));
         return await store.WriteAsync(write, cancellation);
     }
 

@@ -241,6 +241,28 @@ public sealed class DictionaryTests
         });
 
     [Fact]
+    public void An_update_keeps_the_expiration_unless_it_specifies_another() =>
+        WorldContext.Run(
+            1,
+            static async world =>
+            {
+                GraftCoordination group = new LonelyGroup(world.Time).Coordination();
+                IReplicatedDictionary<string, int> hits = group.OpenDictionary<string, int>("hits");
+                await hits.SetAsync("ada", 1, TimeSpan.FromHours(1));
+                DateTimeOffset? first = (await hits.GetAsync("ada"))!.Expires;
+                await world.DelayAsync(TimeSpan.FromMinutes(1));
+
+                await hits.UpdateAsync("ada", static count => count + 1);
+                DateTimeOffset? kept = (await hits.GetAsync("ada"))!.Expires;
+                await hits.UpdateAsync("ada", static count => count + 1, TimeSpan.FromHours(1));
+
+                Assert.Equal(first, kept);
+                Assert.True((await hits.GetAsync("ada"))!.Expires > first);
+            },
+            clockMoves: true
+        );
+
+    [Fact]
     public void An_expiry_beyond_the_maximum_date_is_read_as_no_expiry() =>
         Play(static async group =>
         {
