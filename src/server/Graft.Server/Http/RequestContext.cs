@@ -103,7 +103,7 @@ internal sealed class RequestContext(
     internal AnswerForm FormOf(bool isOfQuery) =>
         AnswerForm.Of(parameters, isOfQuery) with
         {
-            ConvertsDates = Typing == Typing.Rqlite,
+            HasRqliteTyping = Typing == Typing.Rqlite,
         };
 
     internal void SetHeader(string name, string value) => Response.Headers[name] = value;

@@ -24,8 +24,8 @@ internal sealed record AnswerForm
 
     internal ValueEncoding Typing { get; init; }
 
-    /// <summary>Whether the values of date columns are converted; see <see cref="RenderedTime"/>.</summary>
-    internal bool ConvertsDates { get; init; }
+    /// <summary>Whether values are converted as in rqlite; see <see cref="ColumnKind"/>.</summary>
+    internal bool HasRqliteTyping { get; init; }
 
     /// <summary>Whether a failed statement also has rqlite's <c>error_v2</c>, which some clients check alone.</summary>
     internal bool HasErrorCodes { get; init; }
@@ -37,7 +37,7 @@ internal sealed record AnswerForm
         + (IsOfEachStatement ? "&all_results" : "")
         + (HasErrorCodes ? "&errors=v2" : "")
         + (Typing == ValueEncoding.Lossless ? "&typing=lossless" : "")
-        + (ConvertsDates ? "&typing=rqlite" : "")
+        + (HasRqliteTyping ? "&typing=rqlite" : "")
         + (Typing == ValueEncoding.BlobArray ? "&blob_array" : "");
 
     internal static AnswerForm Of(QueryParameters parameters, bool isOfQuery) =>
@@ -53,6 +53,6 @@ internal sealed record AnswerForm
                 parameters.Find("typing") == "lossless" ? ValueEncoding.Lossless
                 : parameters.Has("blob_array") ? ValueEncoding.BlobArray
                 : ValueEncoding.Dialect,
-            ConvertsDates = parameters.Find("typing") == "rqlite",
+            HasRqliteTyping = parameters.Find("typing") == "rqlite",
         };
 }

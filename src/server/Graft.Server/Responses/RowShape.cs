@@ -39,7 +39,7 @@ internal sealed class RowShape
             SqlColumn column = rows.Columns[i];
             names[i] = form.IsQualified && column.Table.Length > 0 ? $"{column.Table}.{column.Name}" : column.Name;
             types[i] = ValueWriter.TypeOf(column, rows.Count > 0 ? rows[0][i] : SqlValue.Null);
-            kinds[i] = ValueWriter.KindOf(column, form.ConvertsDates);
+            kinds[i] = ValueWriter.KindOf(column, form.HasRqliteTyping);
         }
 
         return new RowShape(names, types, kinds, form.Typing);

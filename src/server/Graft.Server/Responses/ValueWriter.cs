@@ -10,11 +10,11 @@ internal static class ValueWriter
     // A double, and therefore JavaScript, represents every integer up to this exactly.
     private const long SafeMax = (1L << 53) - 1;
 
-    internal static ColumnKind KindOf(SqlColumn column, bool convertsDates) =>
+    internal static ColumnKind KindOf(SqlColumn column, bool hasRqliteTyping) =>
         column.DeclaredType.ToUpperInvariant() switch
         {
-            "BOOLEAN" => ColumnKind.Boolean,
-            "DATE" or "DATETIME" or "TIMESTAMP" when convertsDates => ColumnKind.Time,
+            "BOOLEAN" => hasRqliteTyping ? ColumnKind.RqliteBoolean : ColumnKind.Boolean,
+            "DATE" or "DATETIME" or "TIMESTAMP" when hasRqliteTyping => ColumnKind.Time,
             _ => ColumnKind.Plain,
         };
 
@@ -67,7 +67,7 @@ internal static class ValueWriter
 
     private static void WriteInteger(GoJson json, long value, ColumnKind kind)
     {
-        if (kind == ColumnKind.Boolean)
+        if (kind == ColumnKind.RqliteBoolean || (kind == ColumnKind.Boolean && value is 0 or 1))
         {
             json.Boolean(value != 0);
         }

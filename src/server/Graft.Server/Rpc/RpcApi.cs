@@ -108,7 +108,7 @@ internal sealed class RpcApi(
             var body = new MeteredBuffer();
             if (outcome.Answer is { } answer)
             {
-                var form = new AnswerForm { ConvertsDates = cluster.Options.RqliteTyping };
+                var form = new AnswerForm { HasRqliteTyping = cluster.Options.RqliteTyping };
                 new AnswerWriter(body, form).Write(answer, statements: null, isAllOrNothing: false);
             }
 

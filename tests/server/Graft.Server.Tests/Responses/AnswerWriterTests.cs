@@ -167,9 +167,9 @@ public sealed class AnswerWriterTests
     }
 
     [Theory]
-    [InlineData("", """[[true,false,"2024-01-02","someday",1]]}]}""")]
-    [InlineData("typing=rqlite", """[[true,false,"2024-01-02T00:00:00Z","someday","1970-01-01T00:00:01Z"]]}]}""")]
-    public void Booleans_are_always_converted_and_times_only_on_request(string form, string expected) =>
+    [InlineData("", """[[2,true,false,"2024-01-02","someday",1]]}]}""")]
+    [InlineData("typing=rqlite", """[[true,true,false,"2024-01-02T00:00:00Z","someday","1970-01-01T00:00:01Z"]]}]}""")]
+    public void Only_0_and_1_become_booleans_and_other_conversions_are_on_request(string form, string expected) =>
         Assert.EndsWith(
             expected,
             Query(
@@ -177,12 +177,14 @@ public sealed class AnswerWriterTests
                 Rows(
                     [
                         ("a", "BOOLEAN", "t"),
+                        ("one", "BOOLEAN", "t"),
                         ("b", "boolean", "t"),
                         ("c", "DATE", "t"),
                         ("d", "DATETIME", "t"),
                         ("e", "TIMESTAMP", "t"),
                     ],
                     Two,
+                    One,
                     SqlValue.FromInteger(0),
                     SqlValue.FromText("2024-01-02"),
                     SqlValue.FromText("someday"),
