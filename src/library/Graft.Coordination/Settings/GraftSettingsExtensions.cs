@@ -80,6 +80,28 @@ public static class GraftSettingsExtensions
         this IConfigurationBuilder builder,
         ClientOptions cluster,
         bool optional = false
+    ) => builder.AddGraft(cluster, seams: null, optional);
+
+    /// <summary>
+    /// Adds a cluster's shared settings to the configuration of an application that is not a node, using full client
+    /// options and an environment such as TLS.
+    /// </summary>
+    /// <param name="builder">The configuration builder.</param>
+    /// <param name="cluster">
+    /// The client options. Building the configuration waits up to <see cref="ClientOptions.DefaultTimeout"/>, and
+    /// <see cref="ClientOptions.Group"/> is ignored.
+    /// </param>
+    /// <param name="seams">The client's environment, such as TLS, or null for the defaults.</param>
+    /// <param name="optional">
+    /// Whether to start without the settings if no node responds in time. They are then loaded later.
+    /// </param>
+    /// <returns>The builder, for chaining.</returns>
+    /// <exception cref="RejectedException">No node responded in time, and the settings are not optional.</exception>
+    public static IConfigurationBuilder AddGraft(
+        this IConfigurationBuilder builder,
+        ClientOptions cluster,
+        ClientSeams? seams,
+        bool optional = false
     )
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -87,7 +109,7 @@ public static class GraftSettingsExtensions
         string addresses = string.Join(", ", cluster.Seeds);
         return builder.Add(
             new ClientSettingsSource(
-                () => GraftCoordination.Connect(cluster),
+                () => GraftCoordination.Connect(cluster, seams),
                 cluster.DefaultTimeout,
                 addresses,
                 optional

@@ -1,3 +1,6 @@
+using Graft.Client;
+using Graft.Network;
+using Graft.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Configuration.Memory;
 using Microsoft.Extensions.DependencyInjection;
@@ -93,6 +96,24 @@ public sealed class SettingsTests
     }
 
     [Fact]
+    public async Task A_program_outside_of_the_cluster_connects_through_the_network_that_it_specifies()
+    {
+        var network = new RecordingNetwork();
+        var address = NodeAddress.Parse("n1:7000");
+        var options = new ClientOptions { Seeds = [address], DefaultTimeout = TimeSpan.FromMilliseconds(20) };
+
+        using var configuration = (ConfigurationRoot)
+            new ConfigurationBuilder()
+                .AddGraft(options, ClientSeams.OfMachine() with { Network = network }, optional: true)
+                .Build();
+
+        Assert.Equal(
+            address,
+            await network.Dialed.Task.WaitAsync(HangLimit.Duration, TestContext.Current.CancellationToken)
+        );
+    }
+
+    [Fact]
     public async Task A_thread_with_a_context_of_its_own_may_build_the_configuration()
     {
         var nodes = new LonelyGroup(TimeProvider.System);
@@ -122,6 +143,21 @@ public sealed class SettingsTests
         using IDisposable? registration = mail.OnChange(_ => changed.TrySetResult());
         await change();
         await changed.Task.WaitAsync(TestContext.Current.CancellationToken);
+    }
+
+    private sealed class RecordingNetwork : INetwork
+    {
+        internal TaskCompletionSource<NodeAddress> Dialed { get; } =
+            new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public ValueTask<IConnection> ConnectAsync(NodeAddress address, CancellationToken cancellation)
+        {
+            Dialed.TrySetResult(address);
+            return ValueTask.FromException<IConnection>(new IOException("The node is unreachable."));
+        }
+
+        public ValueTask<IListener> ListenAsync(NodeAddress address, CancellationToken cancellation) =>
+            throw new NotSupportedException();
     }
 
     internal sealed class Mail
