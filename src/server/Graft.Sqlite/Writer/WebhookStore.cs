@@ -72,7 +72,7 @@ internal sealed class WebhookStore
         {
             null when webhook.Revision > 1 => $"webhook {webhook.Name} was removed",
             null when ReadAll(session.Connection).Count >= CountMax =>
-                $"a cluster can have at most {CountMax} webhooks; remove one first",
+                $"a database can have at most {CountMax} webhooks; remove one first",
             null => null,
             _ when webhook.Revision == 1 => Exists(webhook.Name),
             _ when stored.Id != webhook.Id || stored.Revision + 1 != webhook.Revision =>
