@@ -2,9 +2,9 @@ namespace Graft.Sqlite;
 
 /// <summary>What an entry has written since it turned foreign keys off, including writes that it rolled back.</summary>
 /// <remarks>
-/// The authorizer reports the tables when a statement is compiled. It misses no statement, because switching foreign
-/// keys clears the statement cache. The update hook reports the rows, except those of <c>WITHOUT ROWID</c> tables and
-/// some deleted ones (https://sqlite.org/c3ref/update_hook.html).
+/// The authorizer reports the tables when a statement is compiled, and a cached statement keeps that report. Turning
+/// foreign keys off clears the statements that lack one from the cache. The update hook reports the rows, except those
+/// of <c>WITHOUT ROWID</c> tables and some deleted ones (https://sqlite.org/c3ref/update_hook.html).
 /// </remarks>
 internal sealed class UncheckedWrites
 {
@@ -12,6 +12,7 @@ internal sealed class UncheckedWrites
     private const int RangesMax = 100_000;
 
     private readonly Dictionary<string, Table> _tables = new(StringComparer.Ordinal);
+    private readonly List<Write> _compiled = [];
 
     // The table of the last row, so that a bulk write doesn't decode the name for each row.
     private (byte[] Name, Table? Table)? _last;
@@ -29,22 +30,26 @@ internal sealed class UncheckedWrites
     internal bool HasUserTables =>
         _tables.Keys.Any(static name => !name.StartsWith("sqlite_", StringComparison.Ordinal));
 
+    /// <summary>Called before a client's statement is compiled.</summary>
+    internal void BeginStatement() => _compiled.Clear();
+
+    /// <summary>Returns the writes that were compiled since <see cref="BeginStatement"/>.</summary>
+    internal Write[] CopyCompiled() => [.. _compiled];
+
     /// <summary>Records a write of a client's statement or of its triggers, given the authorizer's arguments.</summary>
     internal void RecordCompiled(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> column)
     {
-        string name = NameText.Fold(NameText.Of(table));
-        if (!_tables.TryGetValue(name, out Table? written))
-        {
-            _tables.Add(name, written = new Table());
-            _last = null;
-        }
+        _compiled.Add(new Write(action, NameText.Fold(NameText.Of(table)), NameText.Fold(NameText.Of(column))));
+        Record(_compiled[^1]);
+    }
 
-        written.HasDeletes |= action == AuthorizerAction.Delete;
-        written.HasInserts |= action == AuthorizerAction.Insert;
-        written.HasNewValues |= action != AuthorizerAction.Delete;
-        if (action == AuthorizerAction.Update)
+    /// <summary>Records what compiling a cached statement again would record.</summary>
+    internal void RecordCached(CachedStatement cached)
+    {
+        MayReplace |= Replacements.HasReplace(cached.Statement.Sql);
+        foreach (Write write in cached.Writes ?? [])
         {
-            written.UpdatedColumns.Add(NameText.Fold(NameText.Of(column)));
+            Record(write);
         }
     }
 
@@ -52,6 +57,23 @@ internal sealed class UncheckedWrites
     internal void RecordRow(ReadOnlySpan<byte> table, long rowId) => Find(table)?.Add(rowId);
 
     internal void RecordDeletedRow(ReadOnlySpan<byte> table, long rowId) => Find(table)?.AddDeleted(rowId);
+
+    private void Record(Write write)
+    {
+        if (!_tables.TryGetValue(write.TableName, out Table? written))
+        {
+            _tables.Add(write.TableName, written = new Table());
+            _last = null;
+        }
+
+        written.HasDeletes |= write.Action == AuthorizerAction.Delete;
+        written.HasInserts |= write.Action == AuthorizerAction.Insert;
+        written.HasNewValues |= write.Action != AuthorizerAction.Delete;
+        if (write.Action == AuthorizerAction.Update)
+        {
+            written.UpdatedColumns.Add(write.ColumnName);
+        }
+    }
 
     private Table? Find(ReadOnlySpan<byte> table)
     {
@@ -62,6 +84,9 @@ internal sealed class UncheckedWrites
 
         return last.Table;
     }
+
+    /// <summary>One report of the authorizer, with case-folded names. Only an update has a column.</summary>
+    internal readonly record struct Write(AuthorizerAction Action, string TableName, string ColumnName);
 
     /// <summary>The writes to one table.</summary>
     internal sealed class Table

@@ -114,6 +114,7 @@ internal sealed partial class WriteAuthorizer(SqlRules rules, TemporarySchema te
         _costs = costs;
         _triggers.Reset(stepsLeft);
         _writes.Clear();
+        Unchecked?.BeginStatement();
     }
 
     /// <summary>

@@ -78,6 +78,11 @@ internal sealed class BatchTransaction : IDisposable
         try
         {
             SqlCommandKind kind = SqlCommandCodec.ReadKind(command, out ReadOnlyMemory<byte> body, LastKind);
+            if (!IsRequest(kind) && kind != SqlCommandKind.As)
+            {
+                _executor.SettleForeignKeys();
+            }
+
             return kind == SqlCommandKind.Agree ? ResultOf(Replacement.Agree(body))
                 : _engineConfig.InForce is null ? _executor.RefuseUnread(ReleasedSqlErrors.NoEngineYet)
                 : !_session.ReplicatesEffects && EffectsOnlyCommands.WhyNot(kind, body, _session.Rules) is { } reason

@@ -45,6 +45,9 @@ internal sealed class EntryExecutor : IDisposable
 
     public void Dispose() => _pipeline.Dispose();
 
+    /// <inheritdoc cref="ForeignKeySwitch.Settle"/>
+    internal void SettleForeignKeys() => _pipeline.ForeignKeys.Settle();
+
     /// <summary>Runs an entry.</summary>
     /// <param name="body">The bytes after the command's kind.</param>
     /// <param name="at">The timestamp and seed.</param>

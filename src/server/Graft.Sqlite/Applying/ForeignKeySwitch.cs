@@ -4,9 +4,14 @@ namespace Graft.Sqlite;
 /// Tracks whether foreign keys are enforced in the current entry. <c>PRAGMA foreign_keys=OFF</c> suspends them until
 /// they are turned on again or the entry ends.
 /// </summary>
+/// <remarks>
+/// Changing SQLite's setting expires all compiled statements, and the Go and Python drivers turn foreign keys off by
+/// default. Under effects replication, the setting therefore stays off after an entry until <see cref="Settle"/>.
+/// </remarks>
 internal sealed class ForeignKeySwitch(WriterSession session)
 {
     private bool _isOffForStatement;
+    private bool _isOffInSqlite;
 
     /// <summary>Whether foreign keys are currently off.</summary>
     internal bool IsOff { get; private set; }
@@ -109,14 +114,28 @@ internal sealed class ForeignKeySwitch(WriterSession session)
     /// <summary>Turns foreign keys back on if they are off.</summary>
     internal void Resume()
     {
-        if (IsOff)
+        IsOff = false;
+
+        // Graft writes only its own tables between entries, so the setting matters only if a key may reference one.
+        if (!session.ReplicatesEffects || session.Names.MentionsInternalTables)
         {
-            Set(isOff: false);
+            Settle();
         }
     }
 
+    /// <summary>
+    /// Makes SQLite's setting match <see cref="IsOff"/>. Call before a client's SQL, and before other commands.
+    /// </summary>
+    internal void Settle() => Configure(IsOff);
+
     private void Configure(bool isOff)
     {
+        if (isOff == _isOffInSqlite)
+        {
+            return;
+        }
+
+        _isOffInSqlite = isOff;
         session.Connection.Library.Configure(session.Connection.Handle, WriterSession.EnableForeignKeys, isOff ? 0 : 1);
 
         // The change makes SQLite re-prepare all statements. A cached statement would take two more steps than a

@@ -20,6 +20,7 @@ internal sealed class ScriptRunner(
     /// <summary>Runs the items of a request or call until the entry can't continue.</summary>
     internal void RunItems(SqlItemReader items)
     {
+        foreignKeys.Settle();
         ReadOnlyMemory<byte> scanned = default;
         SurplusValues surplus = default;
         while (outcome.CanContinue() && !outcome.HasRefusedDrop && items.ReadItem())
@@ -48,6 +49,7 @@ internal sealed class ScriptRunner(
     // Return only the first error, or else the last statement's result: a million results would not fit in a response.
     internal void RunLoaded(SqlAnswerMark start)
     {
+        foreignKeys.Settle();
         var text = new LoadedText(session);
         for (int number = 1; outcome.CanContinue() && text.Next() is { IsEmpty: false } sql; number++)
         {
@@ -255,7 +257,9 @@ internal sealed class ScriptRunner(
         if (keep)
         {
             statement.Reset();
-            session.Cache.Add(new CachedStatement(sql.ToArray(), statement, traits, cost, compiled.Grant));
+            session.Cache.Add(
+                new CachedStatement(sql.ToArray(), statement, traits, cost, compiled.Grant, compiled.Writes)
+            );
         }
         else
         {

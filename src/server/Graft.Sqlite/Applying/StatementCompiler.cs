@@ -25,6 +25,7 @@ internal sealed class StatementCompiler(
         }
 
         _gate.Restore(cached.Grant, _authorizer.Rights);
+        _authorizer.Unchecked?.RecordCached(cached);
         return true;
     }
 
@@ -73,7 +74,15 @@ internal sealed class StatementCompiler(
         }
 
         cost = WithFrames(cost, triggers, statement is null ? default : statement.Sql);
-        compiled = new CompiledStatement(code, statement, used, traits, cost, grant);
+        compiled = new CompiledStatement(
+            code,
+            statement,
+            used,
+            traits,
+            cost,
+            grant,
+            _authorizer.Unchecked?.CopyCompiled()
+        );
         return true;
     }
 
@@ -313,11 +322,13 @@ internal sealed class StatementCompiler(
 /// <param name="Traits">What the statement does.</param>
 /// <param name="Cost">The cost of the statement and its triggers.</param>
 /// <param name="Grant">The conditions under which the statement was authorized.</param>
+/// <param name="Writes">The writes for <see cref="UncheckedWrites"/>; null if the entry doesn't collect them.</param>
 internal readonly record struct CompiledStatement(
     int Code,
     SqliteStatement? Statement,
     int Length,
     StatementTraits Traits,
     SqlCost Cost,
-    StatementGrant Grant
+    StatementGrant Grant,
+    UncheckedWrites.Write[]? Writes
 );

@@ -11,6 +11,9 @@ internal sealed class ActionObserver : IWriterObserver
     /// <summary>Also runs for each changed row.</summary>
     internal Action? AtRow { get; set; }
 
+    /// <summary>The table of each insert that was compiled.</summary>
+    internal List<string> CompiledInserts { get; } = [];
+
     /// <summary>Whether each node executes the entries that it applies again, as an undo does.</summary>
     internal bool Reexecutes { get; set; }
 
@@ -27,8 +30,14 @@ internal sealed class ActionObserver : IWriterObserver
         return false;
     }
 
-    public void Compiled(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> column) =>
+    public void Compiled(AuthorizerAction action, ReadOnlySpan<byte> table, ReadOnlySpan<byte> column)
+    {
         AtAnyPoint?.Invoke();
+        if (action == AuthorizerAction.Insert)
+        {
+            CompiledInserts.Add(NameText.Of(table));
+        }
+    }
 
     public void RowChanged(AuthorizerAction action, ReadOnlySpan<byte> table, long rowId)
     {
