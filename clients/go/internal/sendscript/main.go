@@ -1,11 +1,14 @@
 // Sendscript runs a script of InterfaceTests on the database with the given URL, and prints whether a call has failed.
 // Standard input is a JSON array. Each item is a SQL text, or an array of a SQL text and its values.
+//
+// With -rows, it runs a script of DocumentedLimitTests instead: it prints the results, and exits at the first error.
 package main
 
 import (
 	"database/sql"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"log"
 	"os"
@@ -14,13 +17,15 @@ import (
 )
 
 func main() {
+	printsRows := flag.Bool("rows", false, "print the results, which must have one column")
+	flag.Parse()
 	var script []any
 	input := json.NewDecoder(os.Stdin)
 	input.UseNumber()
 	if err := input.Decode(&script); err != nil {
 		log.Fatal(err)
 	}
-	db, err := sql.Open("graft", os.Args[1]+"?_busy_timeout=240000")
+	db, err := sql.Open("graft", flag.Arg(0)+"?_busy_timeout=240000")
 	if err == nil {
 		err = db.Ping()
 	}
@@ -38,7 +43,11 @@ func main() {
 		for i, value := range call {
 			call[i] = convert(value)
 		}
-		if _, err := db.Exec(call[0].(string), call[1:]...); errors.As(err, new(graft.Error)) {
+		if *printsRows {
+			if err := printRows(db, call[0].(string), call[1:]); err != nil {
+				log.Fatal(err)
+			}
+		} else if _, err := db.Exec(call[0].(string), call[1:]...); errors.As(err, new(graft.Error)) {
 			hasFailed = true
 		} else if err != nil {
 			log.Fatal(err)
@@ -46,6 +55,22 @@ func main() {
 	}
 	db.Close()
 	fmt.Println(hasFailed)
+}
+
+func printRows(db *sql.DB, text string, values []any) error {
+	rows, err := db.Query(text, values...)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var value string
+		if err := rows.Scan(&value); err != nil {
+			return err
+		}
+		fmt.Println(value)
+	}
+	return rows.Err()
 }
 
 func convert(value any) any {

@@ -18,6 +18,7 @@ internal static class LimitClients
     internal const string ViaAdoNet = "ADO.NET";
     internal const string ViaEfCore = "EF Core";
     internal const string ViaPython = "Python";
+    internal const string ViaGo = "Go";
     internal const string ViaShell = "graft sql";
 
     /// <summary>Uses <c>graft query</c> for queries.</summary>
@@ -47,6 +48,7 @@ internal static class LimitClients
         ViaAdoNet,
         ViaEfCore,
         ViaPython,
+        ViaGo,
         ViaShell,
         ViaCommand,
     ];
@@ -77,6 +79,7 @@ internal static class LimitClients
                     ViaAdoNet => SendAdoNetAsync(address, whole),
                     ViaEfCore => SendEfCoreAsync(address, kind, script),
                     ViaPython => SendPythonAsync(address, whole),
+                    ViaGo => SendGoAsync(address, whole),
 
                     // The shell joins a transaction into one request, unless it must print rows in between.
                     ViaShell => RunAsync(
@@ -234,6 +237,16 @@ internal static class LimitClients
         (int code, string output, string errors) = await ScriptSender.RunPythonAsync(
             PythonProgram,
             $"graft://{address}",
+            items
+        );
+        return code == 0 ? output : throw new RefusedException(errors);
+    }
+
+    private static async Task<string> SendGoAsync(string address, ScriptStatement[] script)
+    {
+        JsonArray items = [.. script.Select(static each => each.ToJson())];
+        (int code, string output, string errors) = await ScriptSender.RunGoAsync(
+            ["-rows", $"graft://{address}"],
             items
         );
         return code == 0 ? output : throw new RefusedException(errors);

@@ -29,6 +29,10 @@ internal sealed class ScriptSender(string address, string database) : IDisposabl
         print(has_failed)
         """;
 
+    // Test classes run in parallel, and a second build could replace the program while it starts.
+    private static readonly SemaphoreSlim GoBuildLock = new(1);
+    private static string? _goProgram;
+
     private readonly HttpClient _http = new()
     {
         BaseAddress = new Uri($"http://{address}/dev/{database}/"),
@@ -158,18 +162,26 @@ internal sealed class ScriptSender(string address, string database) : IDisposabl
     /// <summary>Passes each string or array to <c>Exec</c> of <c>database/sql</c>.</summary>
     internal async Task<bool> SendGoAsync(JsonArray items)
     {
-        Prerequisite.RequireProgram("go");
-
-        // Unlike go run, this links the program only once.
-        string program = Path.Join(SourceTree.Root, "artifacts", "go", "sendscript.exe");
-        string[] build = ["build", "-buildvcs=false", "-o", program, "./internal/sendscript"];
-        (int code, _, string buildErrors) = await RunAsync("go", "go", build, "");
-        Assert.True(code == 0, buildErrors);
-
-        string url = $"graft://{address}/{database}";
-        (_, string output, string errors) = await RunAsync("go", program, [url], items.ToJsonString());
+        (_, string output, string errors) = await RunGoAsync([$"graft://{address}/{database}"], items);
         Assert.True(bool.TryParse(output, out bool hasFailed), errors);
         return hasFailed;
+    }
+
+    /// <summary>Runs clients/go/internal/sendscript.</summary>
+    internal static async Task<(int Code, string Output, string Errors)> RunGoAsync(string[] arguments, JsonArray items)
+    {
+        Prerequisite.RequireProgram("go");
+        await GoBuildLock.WaitAsync(Token);
+        try
+        {
+            _goProgram ??= await BuildGoProgramAsync();
+        }
+        finally
+        {
+            GoBuildLock.Release();
+        }
+
+        return await RunAsync("go", _goProgram, arguments, items.ToJsonString());
     }
 
     internal async Task<bool> RunCommandAsync(TestTerminal terminal, params string[] words)
@@ -178,6 +190,15 @@ internal sealed class ScriptSender(string address, string database) : IDisposabl
         int code = await terminal.RunAsync([.. words, "--database", database, "-c", address]);
         Assert.True(code is 0 or (int)FailureCode.Sql, $"Exit code {code}: {terminal.Error}");
         return code != 0;
+    }
+
+    private static async Task<string> BuildGoProgramAsync()
+    {
+        string program = Path.Join(SourceTree.Root, "artifacts", "go", "sendscript.exe");
+        string[] build = ["build", "-buildvcs=false", "-o", program, "./internal/sendscript"];
+        (int code, _, string errors) = await RunAsync("go", "go", build, "");
+        Assert.True(code == 0, errors);
+        return program;
     }
 
     // Runs a program in a driver's folder.
