@@ -55,7 +55,9 @@ internal static class DjangoTimeZones
         var local = NodaTime.Instant.FromUnixTimeSeconds(
             (value.Microseconds / TimeSpan.MicrosecondsPerSecond) - UnixEpochSeconds
         );
-        int before = source.MapLocal(local.InUtc().LocalDateTime).EarlyInterval.WallOffset.Seconds;
+        int before = ReferenceEquals(source, DateTimeZone.Utc)
+            ? 0
+            : source.MapLocal(local.InUtc().LocalDateTime).EarlyInterval.WallOffset.Seconds;
         int after = target.GetUtcOffset(local - Duration.FromSeconds(before)).Seconds;
         return value.Add((after - before) * TimeSpan.MicrosecondsPerSecond);
     }

@@ -38,15 +38,24 @@ internal readonly record struct DjangoTimestamp(DateOnly Date, TimeOnly? Time)
         return rest < 0 ? (days - 1, rest + TimeSpan.MicrosecondsPerDay) : (days, rest);
     }
 
-    public override string ToString() => Time is { } time ? $"{Format(Date)} {Format(time)}" : Format(Date);
+    public override string ToString()
+    {
+        if (Time is not { } time)
+        {
+            return Format(Date);
+        }
+
+        // .NET writes the format "O" several times faster than a custom format.
+        Span<char> text = stackalloc char["0001-01-01T00:00:00.0000000".Length];
+        _ = Date.ToDateTime(time).TryFormat(text, out _, "O", CultureInfo.InvariantCulture);
+        text["0001-01-01".Length] = ' ';
+        return new string(text[..^UnusedCharacters(time)]);
+    }
 
     internal static string Format(DateOnly date) => date.ToString("O", CultureInfo.InvariantCulture);
 
     internal static string Format(TimeOnly time) =>
-        time.ToString(
-            time.Ticks % TimeSpan.TicksPerSecond == 0 ? "HH:mm:ss" : "HH:mm:ss.ffffff",
-            CultureInfo.InvariantCulture
-        );
+        time.ToString("O", CultureInfo.InvariantCulture)[..^UnusedCharacters(time)];
 
     /// <summary>Parses <c>2026-01-31</c> or <c>2026-01-31 23:59:59.5</c>. Like Django, ignores a UTC offset.</summary>
     /// <returns>Null if the text is malformed.</returns>
@@ -92,6 +101,10 @@ internal readonly record struct DjangoTimestamp(DateOnly Date, TimeOnly? Time)
             : null;
     }
 
+    // The format "O" ends with seven decimal places. Python writes six, or none for a whole second.
+    private static int UnusedCharacters(TimeOnly time) =>
+        time.Ticks % TimeSpan.TicksPerSecond == 0 ? ".0000000".Length : 1;
+
     private static bool TryReadThree(
         ReadOnlySpan<char> text,
         char separator,
@@ -101,11 +114,11 @@ internal readonly record struct DjangoTimestamp(DateOnly Date, TimeOnly? Time)
     )
     {
         (first, second, third) = (0, 0, 0);
-        Span<Range> parts = stackalloc Range[4];
-        return text.Split(parts, separator) == 3
-            && TryRead(text[parts[0]], out first)
-            && TryRead(text[parts[1]], out second)
-            && TryRead(text[parts[2]], out third);
+        (int start, int end) = (text.IndexOf(separator), text.LastIndexOf(separator));
+        return start < end
+            && TryRead(text[..start], out first)
+            && TryRead(text[(start + 1)..end], out second)
+            && TryRead(text[(end + 1)..], out third);
     }
 
     private static bool TryRead(ReadOnlySpan<char> text, out int number) =>
