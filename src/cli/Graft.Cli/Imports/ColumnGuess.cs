@@ -15,10 +15,10 @@ internal sealed class ColumnGuess
     private readonly NumberStats _typed = new(hasDecimalComma: false);
     private readonly NumberStats _withPoint = new(hasDecimalComma: false);
     private readonly NumberStats _withComma = new(hasDecimalComma: true);
+    private readonly Dictionary<int, Readings> _forms = [];
     private bool _usesComma;
     private bool _hasAmbiguousPoint;
     private bool _hasEmptyText;
-    private bool _hasShortInteger;
     private bool _looksNumeric = true;
     private bool _hasTypedInteger;
     private bool _hasTypedReal;
@@ -113,19 +113,17 @@ internal sealed class ColumnGuess
             return;
         }
 
-        // The first short integer has set every flag that depends only on that form.
-        bool isShortInteger =
-            text.Length <= NumberStats.LongestExact && text is [not '-', ..] && NumberText.IsInteger(text);
-        if (isShortInteger && _hasShortInteger)
+        // The first number of a form has set every flag that depends only on the form.
+        int? form = NumberForm.Of(text);
+        if (form is { } known && !_withPoint.AwaitsNextVersion && _forms.TryGetValue(known, out Readings isNumber))
         {
             HasYearsOnly = HasYearsOnly && HeaderGuess.IsYear(text);
-            _withPoint.AddSimilar();
-            _withComma.AddSimilar();
+            _withPoint.AddSimilar(isNumber.WithPoint);
+            _withComma.AddSimilar(isNumber.WithComma);
             return;
         }
 
         var cell = new FileCell(text, line);
-        _hasShortInteger |= isShortInteger;
         HasValues = true;
         Notations.Add(cell);
         if (text.Length == 0)
@@ -143,11 +141,15 @@ internal sealed class ColumnGuess
         HasYearsOnly = HasYearsOnly && HeaderGuess.IsYear(text);
         HasAddressesOnly = HasAddressesOnly && NumberText.IsAddress(text);
         _looksNumeric = _looksNumeric && (number is not null || NumberText.LooksLikeNumber(text));
+        WrittenNumber? withComma = text.AsSpan().ContainsAny('.', ',')
+            ? WrittenNumber.Parse(text, hasDecimalComma: true)
+            : number;
         _withPoint.Add(cell, number);
-        _withComma.Add(
-            cell,
-            text.AsSpan().ContainsAny('.', ',') ? WrittenNumber.Parse(text, hasDecimalComma: true) : number
-        );
+        _withComma.Add(cell, withComma);
+        if (form is { } added)
+        {
+            _forms[added] = new Readings(number is not null, withComma is not null);
+        }
     }
 
     /// <summary>Adds a JSON value, whose type is explicit.</summary>
@@ -232,4 +234,7 @@ internal sealed class ColumnGuess
         Markers++;
         return true;
     }
+
+    // Whether a cell is a number with each decimal separator.
+    private readonly record struct Readings(bool WithPoint, bool WithComma);
 }

@@ -72,6 +72,9 @@ internal sealed class NumberStats(bool hasDecimalComma)
     internal (string First, string Second)? Versions =>
         _couldBeVersions && !hasDecimalComma && _version is { } first ? (first, _nextVersion ?? first) : null;
 
+    /// <summary>Whether <see cref="Versions"/> has only one distinct value so far.</summary>
+    internal bool AwaitsNextVersion => _couldBeVersions && _version is not null && _nextVersion is null;
+
     /// <summary>The numeric type that suits the numbers.</summary>
     internal string Type =>
         !_hasFraction && !_hasRealNotation ? "INTEGER"
@@ -119,8 +122,12 @@ internal sealed class NumberStats(bool hasDecimalComma)
         }
     }
 
-    /// <summary>Counts a number that differs from an earlier one in nothing that this class records.</summary>
-    internal void AddSimilar() => Numbers++;
+    /// <summary>Counts a cell that differs from an earlier one in nothing that this class records.</summary>
+    internal void AddSimilar(bool isNumber)
+    {
+        Numbers += isNumber ? 1 : 0;
+        Others += isNumber ? 0 : 1;
+    }
 
     private void AddDecimals(string text)
     {
