@@ -237,6 +237,28 @@ public sealed class ExtremeSqlTests
         Assert.Equal(long.MaxValue, fourth);
     }
 
+    /// <summary>Each view sorts after the one that it reads, and so is measured with that view's cached cost.</summary>
+    [Theory]
+    [Trait("Tier", "All")]
+    [InlineData(7, null)]
+    [InlineData(8, $"{SqlErrors.SubqueriesTooDeep}. Nothing was applied")]
+    public async Task The_limit_on_subqueries_does_not_depend_on_the_names_of_views(int set, string? refusal)
+    {
+        await using TestDatabase database = await TestDatabase.OpenAsync(options =>
+            options with
+            {
+                Rules = RuleSets.All[set - 1],
+                Inline = false,
+            }
+        );
+        static string Create(int i) =>
+            $"CREATE VIEW v{i} AS {Nest("SELECT 1 FROM (§)", 380, $"SELECT 1 FROM v{i - 1}")};";
+        string below = $"CREATE TABLE v10(a); {string.Concat(Enumerable.Range(11, 13).Select(Create))}";
+        Assert.Null((await database.ExecuteAsync(below)).Refusal);
+
+        Assert.Equal(refusal, (await database.ExecuteAsync(Create(24))).Refusal?.Message);
+    }
+
     [Fact]
     public void Products_of_token_counts_do_not_overflow()
     {

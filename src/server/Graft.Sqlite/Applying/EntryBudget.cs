@@ -35,6 +35,12 @@ internal sealed class EntryBudget(WriterSession session, EntryProgress progress,
             return false;
         }
 
+        if (session.Rules.LimitsNesting && cost.HasDeepSubqueries)
+        {
+            outcome.Refuse(ResultCode.Error, session.Errors.NotApplied(SqlErrors.SubqueriesTooDeep));
+            return false;
+        }
+
         return Pay(cost.Work);
     }
 

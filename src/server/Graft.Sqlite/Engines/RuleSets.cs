@@ -253,6 +253,7 @@ internal static class RuleSets
         HasDjangoFunctions = true,
         NarrowsKeyChecks = true,
         ExplainsValueLimit = true,
+        LimitsNesting = true,
     };
 
     /// <summary>

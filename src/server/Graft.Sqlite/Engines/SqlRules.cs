@@ -513,6 +513,12 @@ internal sealed record SqlRules
     /// <summary>The error for an oversized value or row names the limit.</summary>
     public bool ExplainsValueLimit { get; init; }
 
+    /// <summary>
+    /// A statement with <see cref="SqlCost.HasDeepSubqueries"/> is rejected. <see cref="BoundsEstimates"/> alone misses
+    /// the subqueries of a view or common table expression that it has already measured.
+    /// </summary>
+    public bool LimitsNesting { get; init; }
+
     /// <summary>The pragmas and cluster settings that this set adds, so that they are part of its name.</summary>
     public string Additions =>
         string.Join(

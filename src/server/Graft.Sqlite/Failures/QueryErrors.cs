@@ -3,10 +3,6 @@ namespace Graft.Sqlite;
 /// <summary>Error messages that only queries return. They are not replicated.</summary>
 internal static class QueryErrors
 {
-    internal const string TooExpensive =
-        "the query is too expensive: its views and common table expressions expand to millions of tokens, or are "
-        + "nested more than 1,000 levels deep; split it into simpler queries";
-
     internal const string NotRun = "the query was not run because an earlier query in the request exceeded a limit";
 
     internal const string BlockedCheckpoint =
@@ -26,4 +22,14 @@ internal static class QueryErrors
         + "results; select fewer rows or columns, or add an index that provides the order";
 
     internal const string ReadOnly = "a query can't modify the database; send the statement as a write";
+
+    private const string TooExpensive =
+        "the query is too expensive: its views and common table expressions expand to millions of tokens, or are "
+        + "nested more than 1,000 levels deep; split it into simpler queries";
+
+    /// <summary>Returns the error for a query that is too expensive to compile; null if it isn't.</summary>
+    internal static string? OfCost(in SqlCost cost) =>
+        cost.Work > SqlRequest.StepBudgetMax || cost.Depth > SqlMeasure.DepthMax ? TooExpensive
+        : cost.HasDeepSubqueries ? SqlErrors.SubqueriesTooDeep
+        : null;
 }

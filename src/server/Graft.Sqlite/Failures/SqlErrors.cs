@@ -15,6 +15,10 @@ internal partial class SqlErrors
         "the request is too expensive: a chain of generated columns that refer to each other has more than 10,000 "
         + "tokens; compute some of them in the application. Nothing was applied";
 
+    internal const string SubqueriesTooDeep =
+        "the request is too expensive: with its views and common table expressions, subqueries are nested more than "
+        + "5,000 levels deep; store intermediate results in a table";
+
     private protected SqlErrors() { }
 
     /// <summary>The current wording.</summary>

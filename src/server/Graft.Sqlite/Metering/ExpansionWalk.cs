@@ -138,6 +138,7 @@ internal ref partial struct ExpansionWalk
         }
 
         _nesting--;
+        cost = cost with { Nesting = cost.Nesting + 1 };
         columns ??= Relation.Table;
         return (others is null ? columns : Merged(columns, largest, others)) with { Cost = cost };
     }

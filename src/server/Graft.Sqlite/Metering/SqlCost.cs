@@ -37,6 +37,18 @@ internal readonly record struct SqlCost(long Work, long Words, int Tables, int D
     /// </summary>
     internal int MinValueBytes { get; init; }
 
+    /// <summary>
+    /// The number of nested <c>SELECT</c>s once all views and common table expressions are expanded, including the
+    /// outermost one.
+    /// </summary>
+    internal int Nesting { get; init; }
+
+    /// <summary>
+    /// Whether subqueries are nested too deeply. SQLite's time to compile them grows with the cube of their depth, and
+    /// can't be interrupted (columnTypeImpl in select.c).
+    /// </summary>
+    internal bool HasDeepSubqueries => Nesting - 1 > SqlMeasure.NestingMax;
+
     /// <summary>Combines this cost with that of another piece at the same nesting level.</summary>
     internal SqlCost With(in SqlCost other) =>
         new(
@@ -45,5 +57,8 @@ internal readonly record struct SqlCost(long Work, long Words, int Tables, int D
             Tables,
             Math.Max(Depth, other.Depth),
             Math.Max(Longest, other.Longest)
-        );
+        )
+        {
+            Nesting = Math.Max(Nesting, other.Nesting),
+        };
 }

@@ -18,7 +18,7 @@ internal sealed class SqlMeasure(bool isExact = false)
     /// <summary>The maximum nesting depth. Deeper nesting overflows the stack on which SQLite compiles.</summary>
     internal const int DepthMax = 1_000;
 
-    /// <summary>The maximum total nesting depth of subqueries across a chain of views.</summary>
+    /// <summary>The maximum total nesting depth of subqueries across views and common table expressions.</summary>
     internal const int NestingMax = 5_000;
 
     // Far above TablesMax, and low enough that sums can't overflow.

@@ -33,9 +33,9 @@ internal static class Description
 
             // Describing compiles the statement, so the same compile limits apply.
             SqlCost cost = reader.Measure.First(sql, reader.Costs, out _);
-            if (cost.Work > SqlRequest.StepBudgetMax || cost.Depth > SqlMeasure.DepthMax)
+            if (QueryErrors.OfCost(cost) is { } tooExpensive)
             {
-                return Refused(ResultCode.TooBig, QueryErrors.TooExpensive);
+                return Refused(ResultCode.TooBig, tooExpensive);
             }
 
             (authorizer.IsTrusted, authorizer.Refusal) = (false, null);

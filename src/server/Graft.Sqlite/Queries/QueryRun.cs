@@ -174,9 +174,9 @@ internal static class QueryRun
         while (at < sql.Length && !state.Ended && !state.HasItemFailed)
         {
             SqlCost cost = reader.Measure.First(sql[at..], reader.Costs, out _);
-            if (cost.Work > SqlRequest.StepBudgetMax || cost.Depth > SqlMeasure.DepthMax)
+            if (QueryErrors.OfCost(cost) is { } tooExpensive)
             {
-                state.Refuse(ResultCode.TooBig, QueryErrors.TooExpensive);
+                state.Refuse(ResultCode.TooBig, tooExpensive);
                 return;
             }
 

@@ -117,9 +117,9 @@ internal static unsafe class ReaderConnection
     private static SqlFailure? Prepare(Reader reader, byte[] sql)
     {
         SqlCost cost = reader.Measure.First(sql, reader.Costs, out _);
-        if (cost.Work > SqlRequest.StepBudgetMax || cost.Depth > SqlMeasure.DepthMax)
+        if (QueryErrors.OfCost(cost) is { } tooExpensive)
         {
-            return Failure(ResultCode.TooBig, QueryErrors.TooExpensive);
+            return Failure(ResultCode.TooBig, tooExpensive);
         }
 
         if (UnmeteredCallDetector.WhyNot(sql, reader.Rules, SqlErrors.Standard, isExact: true) is { } unmetered)
