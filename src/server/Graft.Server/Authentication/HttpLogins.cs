@@ -311,7 +311,8 @@ internal sealed class HttpLogins(
         request.Headers.Authorization is not [{ } header, ..]
             ? "authentication required: send a username and password, or a token"
         : header.Length > Base64LengthMax
-            ? $"the credentials are too long: a username must be at most {Login.NameBytesMax} bytes"
+            ? $"the credentials are too long: a username must be at most {Login.NameBytesMax} bytes, and a "
+                + $"username and password together at most {UnauthenticatedLimits.BytesMax >> 10} KiB"
         : AuthenticationHeaderValue.TryParse(header, out AuthenticationHeaderValue? authorization)
         && HasInvalidUtf8(authorization)
             ? "the username or password is not valid UTF-8; configure the client to send credentials as UTF-8"

@@ -20,10 +20,12 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
     [Trait("Tier", "All")]
     [InlineData(100, 401)]
     [InlineData(129, 401)]
-    [InlineData(5_000, 413)]
+    [InlineData(4096 - 30, 401)]
+    [InlineData(4097 - 30, 413)]
     [InlineData(10_000_000, 413)]
     public async Task The_size_of_a_login_request_is_limited(int bytes, int status)
     {
+        // The rest of the body has 30 bytes.
         string body = $$"""{"name":"{{new string('x', bytes)}}","password":"wrong"}""";
 
         Assert.Equal(status, await StatusAsync(HttpMethod.Post, "/api/v1/login", body, Page));
@@ -37,15 +39,36 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
         Assert.Equal(401, await StatusAsync(HttpMethod.Post, "/api/v1/login", body, Page));
 
     [Fact]
-    public async Task Oversized_credentials_are_rejected_with_a_short_message()
+    [Trait("Tier", "All")]
+    public async Task The_longest_username_can_log_in_with_a_long_password()
+    {
+        (string name, string password) = (new('n', 128), new('p', 3_900));
+        Verifier verifier = SecuredServer.Hash(iterations: 100_000, password);
+        AccountRights rights = AccountRights.None.Change("read", isGranted: true)!;
+        await cluster.ChangeAsync(list => new AccountChange.Put(list.Revision, name, rights, verifier));
+
+        Assert.Equal(
+            200,
+            await StatusAsync(HttpMethod.Get, "/db/query?q=SELECT+1", body: null, SecuredServer.Basic(name, password))
+        );
+    }
+
+    [Theory]
+    [InlineData(300_000, 10)]
+    [InlineData(1, 4_096)]
+    public async Task Oversized_credentials_are_rejected_with_a_short_message(int nameBytes, int passwordBytes)
     {
         string answer = await cluster.First.Client.AskAsync(
             HttpMethod.Get,
             "/status",
-            headers: SecuredServer.Basic(new string('x', 300_000))
+            headers: SecuredServer.Basic(new string('x', nameBytes), new string('x', passwordBytes))
         );
 
-        Assert.Equal("401 the credentials are too long: a username must be at most 128 bytes", answer);
+        Assert.Equal(
+            "401 the credentials are too long: a username must be at most 128 bytes, and a username and password "
+                + "together at most 4 KiB",
+            answer
+        );
     }
 
     /// <summary>Authenticated clients keep the normal message size limit.</summary>
@@ -61,8 +84,8 @@ public sealed class StrangerTests(SecuredServer cluster) : IClassFixture<Secured
         known.Options.AddSubProtocol("hrana3");
         await known.ConnectAsync(new Uri($"ws://{Server.Address}"), Over);
 
-        await SendAsync(stranger, $$"""{"type":"hello","jwt":"{{new string('x', 5_000)}}"}""");
-        await SendAsync(known, $$"""{"type":"hello","jwt":"{{token}}"}""");
+        await SendAsync(stranger, $$"""{"type":"hello","jwt":"{{token}}"}""".PadRight(4097));
+        await SendAsync(known, $$"""{"type":"hello","jwt":"{{token}}"}""".PadRight(4096));
         await SendAsync(
             known,
             $$$"""
