@@ -25,10 +25,6 @@ internal sealed class HeaderAccountingReader(
     /// <summary>Headers up to this size aren't counted.</summary>
     internal const int ShortBytes = 16 << 10;
 
-    private static readonly string LongUrl =
-        $"The URL exceeds the limit of {RequestLimits.AddressBytesMax >> 10} KiB. Send the SQL in the body of a POST "
-        + "request instead.\n";
-
     private readonly PipeReader _bytes = connection.Transport.Input;
     private readonly HeaderMemoryBudget.Head _head = new(() =>
         connection.Abort(
@@ -79,7 +75,7 @@ internal sealed class HeaderAccountingReader(
 
         if (reader._hasLongUrl)
         {
-            await port.RejectHttpAsync(connection, "414 URI Too Long", LongUrl);
+            await port.RejectHttpAsync(connection, "414 URI Too Long", RequestLimits.LongUrl);
         }
     }
 
@@ -102,7 +98,7 @@ internal sealed class HeaderAccountingReader(
             // The web server's own response would have no text. After this exception, it sends none.
             _hasLongUrl = true;
             _bytes.AdvanceTo(read.Buffer.End);
-            throw new IOException(LongUrl);
+            throw new IOException(RequestLimits.LongUrl);
         }
 
         _seen = read.Buffer;

@@ -1,3 +1,5 @@
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace Graft.Server;
@@ -18,6 +20,11 @@ internal static class RequestLimits
 
     /// <summary>The maximum size of a request's URL.</summary>
     internal const int AddressBytesMax = 512 * 1024;
+
+    /// <summary>The error for a longer URL.</summary>
+    internal static readonly string LongUrl =
+        $"The URL exceeds the limit of {AddressBytesMax >> 10} KiB. Send the SQL in the body of a POST "
+        + "request instead.\n";
 
     private const int OtherHeadersBytesMax = 32 * 1024;
 
@@ -41,15 +48,20 @@ internal static class RequestLimits
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
+    internal static bool HasLongUrl(HttpContext context) =>
+        context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Length > AddressBytesMax;
+
     internal static void Set(KestrelServerLimits limits, long bodyBytesMax)
     {
         limits.KeepAliveTimeout = IdleMax;
         limits.MaxRequestBodySize = bodyBytesMax;
         limits.MinRequestBodyDataRate = new MinDataRate(BodyBytesPerSecondMin, BodyPauseMax + CheckInterval);
 
-        // The URL may contain a SQL statement (GET /db/query?q=…). HTTP/2 sends the URL as a header.
-        limits.MaxRequestLineSize = AddressBytesMax;
-        limits.Http2.MaxRequestHeaderFieldSize = AddressBytesMax;
+        // The URL may contain a SQL statement (GET /db/query?q=…). HTTP/2 sends the URL as a header. Its clients
+        // learn only the total limit (SETTINGS_MAX_HEADER_LIST_SIZE), and the other two limits cause a protocol error
+        // without a message. All three are therefore equal, and HasLongUrl applies the limit of the URL.
+        limits.MaxRequestLineSize = HeadBytesMax;
+        limits.Http2.MaxRequestHeaderFieldSize = HeadBytesMax;
         limits.MaxRequestHeadersTotalSize = HeadBytesMax;
         limits.Http2.InitialConnectionWindowSize = ConnectionWindowBytes;
         limits.Http2.InitialStreamWindowSize = StreamReadAheadBytes;

@@ -567,6 +567,13 @@ public sealed partial class GraftServer : IAsyncDisposable
             DatabaseSelector.RemoveLoginPrefix(context.Request);
             _gate.Domain.AddSelector(context.Request);
             _gate.Origins.SetHeaders(context);
+            if (RequestLimits.HasLongUrl(context))
+            {
+                context.Response.StatusCode = StatusCodes.Status414UriTooLong;
+                await HttpText.WriteAsync(context, RequestLimits.LongUrl);
+                return;
+            }
+
             if (await relay.TryServeAsync(context))
             {
                 return;

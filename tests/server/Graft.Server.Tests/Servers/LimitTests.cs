@@ -1,3 +1,4 @@
+using System.Net;
 using Graft.Sqlite;
 
 namespace Graft.Server.Tests;
@@ -96,6 +97,30 @@ public sealed class LimitTests : IAsyncLifetime
         string response = await Client.GetAsync($"/db/query?q={new string('x', length)}");
 
         Assert.StartsWith("414 The URL exceeds the limit of 512 KiB", response, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_error_for_a_longer_URL_names_a_limit_over_HTTP_2()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        using var client = new HttpClient
+        {
+            DefaultRequestVersion = HttpVersion.Version20,
+            DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
+        };
+        Task<HttpResponseMessage> GetAsync(int length) =>
+            client.GetAsync(
+                new Uri($"http://{_server.Server.Address}{"/db/query?q=SELECT+1--".PadRight(length, 'x')}"),
+                token
+            );
+
+        using HttpResponseMessage accepted = await GetAsync(512 << 10);
+        using HttpResponseMessage rejected = await GetAsync((512 << 10) + 1);
+        HttpRequestException unsent = await Assert.ThrowsAsync<HttpRequestException>(() => GetAsync(544 << 10));
+
+        Assert.Equal((HttpStatusCode.OK, HttpStatusCode.RequestUriTooLong), (accepted.StatusCode, rejected.StatusCode));
+        Assert.Contains("limit of 512 KiB", await rejected.Content.ReadAsStringAsync(token), StringComparison.Ordinal);
+        Assert.Contains($"limit of {544 << 10} bytes", unsent.Message, StringComparison.Ordinal);
     }
 
     /// <summary>rqlite's shell appends this pragma to every dump that it restores.</summary>
