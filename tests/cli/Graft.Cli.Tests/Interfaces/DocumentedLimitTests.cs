@@ -32,7 +32,7 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
             [new($"SELECT '{Mark}' AS Value WHERE length(zeroblob({size})) = {size}")]
         )
         {
-            HasOneMark = true,
+            MarkCount = 1,
         },
         ["row"] = new(64 * MiB, "64 MiB", RequestKind.Write, static size =>
             [new($"INSERT INTO t(body, rest) VALUES (zeroblob({size / 2}), zeroblob({size - (size / 2)}))")]
@@ -101,6 +101,56 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
         ["depth of an expression"] = new(1000, "maximum depth 1000", RequestKind.Query, static size =>
             [new($"SELECT {string.Join(" || ", Enumerable.Repeat($"'{Mark}'", size))} AS Value")]
         ),
+        ["depth of triggers"] = new(1000, "too many levels of trigger", RequestKind.Write, static size =>
+            [new("PRAGMA recursive_triggers=ON"), new($"INSERT INTO countdown VALUES ({size})")]
+        )
+        {
+            Clients = [.. AllClients.Except([ViaHttp, ViaGrpc, ViaEfCore, ViaCommand], StringComparer.Ordinal)],
+            IsSlow = true,
+        },
+        ["depth of cascades"] = new(1000, "too many levels of trigger", RequestKind.Write, static size =>
+            [new($"DELETE FROM chain WHERE id = 1 RETURNING {Marks(size)} AS Value")]
+        )
+        {
+            Clients = [ViaHttp, ViaGrpc, ViaEfCore, ViaCommand],
+            Setup = static size =>
+                "UPDATE chain SET parent = NULL; DELETE FROM chain; "
+                + $"WITH s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s LIMIT {size}) "
+                + "INSERT INTO chain SELECT i, nullif(i - 1, 0) FROM s",
+            IsSlow = true,
+        },
+        ["chain of common table expressions"] = new(140, "too expensive", RequestKind.Query, static size =>
+            [new($"{ChainOf(size, depth: 1)} SELECT {Marks(size)} AS Value FROM c{size}")]
+        )
+        {
+            Excess = 150,
+        },
+        ["depth of subqueries in FROM"] = new(400, "Recursion limit", RequestKind.Query, static size =>
+            [new($"SELECT {Marks(size)} AS Value FROM {Subqueries(size, "one")}")]
+        )
+        {
+            Excess = 420,
+        },
+        ["depth of subqueries along a chain"] = new(5000, "5,000 levels", RequestKind.Query, static size =>
+            [
+                new(
+                    $"{ChainOf(size / 100, 100)} SELECT {Marks(size)} AS Value "
+                        + $"FROM {Subqueries(size % 100, $"c{size / 100}")}"
+                ),
+            ]
+        )
+        {
+            IsSlow = true,
+        },
+        ["chain of generated columns"] = new(10_000, "10,000 tokens", RequestKind.Write, static size =>
+            [new($"CREATE TABLE g(c0, {List(size / 100, static i => $"c{i + 1} AS (+c{i}{Repeat("+0", 49)})")})")]
+        )
+        {
+            MarkCount = 0,
+            Setup = static _ => "DROP TABLE IF EXISTS g",
+            Excess = 10_100,
+            IsSlow = true,
+        },
         ["tables in a join"] = new(64, "at most 64 tables", RequestKind.Query, static size =>
             [new($"SELECT {Marks(size)} AS Value FROM {List(size, static i => $"one AS t{i}")}")]
         ),
@@ -183,6 +233,50 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
         AssertNames(error, refused);
     }
 
+    /// <summary>Each view reads the previous one, which also tests the depth of views.</summary>
+    [Theory]
+    [InlineData("CREATE VIEW v{n} AS SELECT a FROM v{n-1}", 1000, "1,000 views")]
+    [InlineData("CREATE TABLE v{n}(a)", 10_000, "10,000 tables")]
+    [Trait("Tier", "Long")]
+    public async Task A_limit_of_schema_objects_holds(string create, int max, string error)
+    {
+        await using ArchivedServer server = await ArchivedServer.StartAsync();
+        await server.WriteAsync("CREATE TABLE v0(a)");
+        int count = max - 50;
+        foreach (int[] batch in Enumerable.Range(1, count).Chunk(100))
+        {
+            await server.WriteAsync(string.Join(';', batch.Select(each => SqlOf(each, source: each - 1))));
+        }
+
+        foreach (string client in AllClients)
+        {
+            await SendAsync(client, server.Peer, RequestKind.Query, [new($"SELECT a AS Value FROM v{Below(max)}")]);
+            await CreateAsync(client);
+        }
+
+        // Graft's own tables count too.
+        await Assert.ThrowsAsync<RefusedException>(async () =>
+        {
+            while (count <= max)
+            {
+                await CreateAsync(ViaHttp);
+            }
+        });
+
+        foreach (string client in AllClients)
+        {
+            AssertNames(error, await Assert.ThrowsAsync<RefusedException>(() => CreateAsync(client)));
+        }
+
+        string SqlOf(int number, int source) =>
+            create
+                .Replace("{n}", $"{number}", StringComparison.Ordinal)
+                .Replace("{n-1}", $"{source}", StringComparison.Ordinal);
+
+        Task CreateAsync(string client) =>
+            SendAsync(client, server.Peer, RequestKind.Write, [new(SqlOf(++count, source: 0))]);
+    }
+
     private static IEnumerable<(string, string)> CasesOf(bool isSlow) =>
         from limit in Limits
         where limit.Value.IsSlow == isSlow
@@ -198,6 +292,15 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
 
     private static string List(int count, Func<int, string> item) =>
         string.Join(", ", Enumerable.Range(0, count).Select(item));
+
+    private static string Repeat(string text, int count) => string.Concat(Enumerable.Repeat(text, count));
+
+    private static string Subqueries(int depth, string table) =>
+        $"{Repeat("(SELECT 1 FROM ", depth)}{table}{Repeat(")", depth)}";
+
+    // Defines c1 to c{count}. Each reads the previous one through a number of nested subqueries.
+    private static string ChainOf(int count, int depth) =>
+        $"WITH {List(count, i => $"c{i + 1} AS {Subqueries(depth, i == 0 ? "one" : $"c{i}")}")}";
 
     private static ScriptStatement InsertOf(int size) => new(Insert, new string(Mark, size));
 
@@ -224,24 +327,21 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
 
     private async Task CheckAsync(Limit limit, string client)
     {
-        Assert.Equal(limit.HasOneMark ? 1 : Below(limit.Max), await CountMarksAsync(Below(limit.Max)));
+        Assert.Equal(limit.MarkCount ?? Below(limit.Max), await CountMarksAsync(Below(limit.Max)));
 
         if (limit.AppliesTo.Contains(client, StringComparer.Ordinal))
         {
-            AssertNames(
-                limit.Error,
-                await Assert.ThrowsAsync<RefusedException>(() => CountMarksAsync(Above(limit.Max)))
-            );
+            AssertNames(limit.Error, await Assert.ThrowsAsync<RefusedException>(() => CountMarksAsync(limit.Excess)));
             Assert.Equal(0, await CountStoredAsync());
         }
         else
         {
-            Assert.Equal(Above(limit.Max), await CountMarksAsync(Above(limit.Max)));
+            Assert.Equal(limit.Excess, await CountMarksAsync(limit.Excess));
         }
 
         async Task<int> CountMarksAsync(int size)
         {
-            await node.Server.WriteAsync("DELETE FROM t");
+            await node.Server.WriteAsync($"DELETE FROM t; {limit.Setup(size)}");
             string rows = await SendAsync(client, node.Server.Peer, limit.Kind, limit.Script(size));
             return rows.AsSpan().Count(Mark) + await CountStoredAsync();
         }
@@ -263,7 +363,18 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
         public async ValueTask InitializeAsync()
         {
             Server = await ArchivedServer.StartAsync();
-            await Server.WriteAsync("CREATE TABLE t(id INTEGER PRIMARY KEY, body, rest); CREATE TABLE one AS SELECT 1");
+            await Server.WriteAsync(
+                $"""
+                CREATE TABLE t(id INTEGER PRIMARY KEY, body, rest);
+                CREATE TABLE one AS SELECT 1;
+                CREATE TABLE chain(id INTEGER PRIMARY KEY, parent UNIQUE REFERENCES chain ON DELETE CASCADE);
+                CREATE TABLE countdown(n);
+                CREATE TRIGGER again AFTER INSERT ON countdown BEGIN
+                    INSERT INTO t(body) VALUES ('{Mark}');
+                    INSERT INTO countdown SELECT new.n - 1 WHERE new.n > 1;
+                END
+                """
+            );
         }
 
         public ValueTask DisposeAsync() => Server.DisposeAsync();
@@ -282,8 +393,14 @@ public sealed class DocumentedLimitTests(DocumentedLimitTests.Node node) : IClas
         /// <summary>The clients that have the limit. The others must be able to exceed it.</summary>
         internal string[] AppliesTo { get; init; } = AllClients;
 
-        /// <summary>Whether the script returns one mark, because the full size wouldn't fit in a result.</summary>
-        internal bool HasOneMark { get; init; }
+        /// <summary>The number of marks of a script that can't store or return as many as its size.</summary>
+        internal int? MarkCount { get; init; }
+
+        /// <summary>Creates the SQL that runs before a script of a given size.</summary>
+        internal Func<int, string> Setup { get; init; } = static _ => "";
+
+        /// <summary>A size that exceeds the limit. An approximate limit needs a margin.</summary>
+        internal int Excess { get; init; } = Above(Max);
 
         internal bool IsSlow { get; init; } = Max > MiB;
     }
