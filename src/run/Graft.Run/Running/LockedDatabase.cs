@@ -73,6 +73,13 @@ internal sealed class LockedDatabase : IDisposable
     /// <summary>Returns whether another connection has one of SQLite's locks on an open file.</summary>
     internal static bool IsLocked(int descriptor) => Exclusive.Test(descriptor).Kind != LockKind.None;
 
+    /// <summary>Returns whether another connection has locked a database, which needn't exist.</summary>
+    internal static bool IsInUse(string path)
+    {
+        using var database = new LockedDatabase(path, stamp: default);
+        return database._isInUse;
+    }
+
     internal static IOException InUse(string path) =>
         new($"{path} is locked, because another process has the database open. Stop that process.");
 

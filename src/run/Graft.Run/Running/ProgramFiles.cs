@@ -441,10 +441,14 @@ internal sealed class ProgramFiles : IDisposable
         );
         bool isHalfMoved = _aside.IsHalfMoved(path, SuffixOf(database));
         bool mustKeep = HasData(path) && (isHalfMoved || !content.Covers(path, old));
-        if (mustKeep)
+        if (
+            mustKeep
+            && LockedDatabase.IsInUse(path)
+            && (isHalfMoved || !IsReplicated(database, source.Tree, cancellation))
+        )
         {
-            // Fails if the process that wrote the data may still be using it. A mere reader must not block a failover.
-            new LockedDatabase(path).Dispose();
+            // The process that wrote the data may still be using it. A mere reader must not block a failover.
+            throw LockedDatabase.InUse(path);
         }
 
         source.Tree.TryFind(TreePath.Of(database.Name), out TreeEntry entry);

@@ -163,6 +163,18 @@ public sealed partial class ProgramFilesTests
     }
 
     [Fact]
+    public async Task A_reader_of_an_unrecorded_copy_of_the_replica_does_not_block_a_run()
+    {
+        byte[] page = await CommitAsync();
+        WriteBytes(FilePath, page);
+        using var connection = new OutsideConnection(FilePath);
+
+        Make(Open());
+
+        Assert.Equal(page, ReadBytes(FilePath));
+    }
+
+    [Fact]
     public async Task A_run_keeps_the_files_to_which_an_outside_connection_can_still_commit()
     {
         await RunHereAsync();
