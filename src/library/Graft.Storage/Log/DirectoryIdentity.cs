@@ -42,7 +42,7 @@ internal sealed class DirectoryIdentity
     /// </summary>
     internal TimeSpan ElectionTimeout => TimeSpan.FromMilliseconds(_timeoutMilliseconds);
 
-    internal static ReadOnlySpan<byte> Magic => "GRAFTID1"u8;
+    private static ReadOnlySpan<byte> Magic => "GRAFTID1"u8;
 
     private uint OwnTimeoutMilliseconds => (uint)Math.Ceiling(_options.ElectionTimeout.TotalMilliseconds);
 

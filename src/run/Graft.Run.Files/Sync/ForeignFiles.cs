@@ -1,3 +1,6 @@
+using System.Text;
+using Graft.Storage;
+
 namespace Graft.Run.Files;
 
 /// <summary>Keeps the mirror away from files that belong to another node or process. Not thread-safe.</summary>
@@ -43,6 +46,30 @@ internal sealed class ForeignFiles(SyncContext context, Func<TreePath, LocalStat
         }
     }
 
+    /// <summary>Checks everything at or below a path, including the excluded files.</summary>
+    /// <exception cref="IOException">There is a locked database, or the data directory of a running node.</exception>
+    internal void ThrowIfAnyInUse(TreePath path)
+    {
+        if (context.Local.Stat(path).Kind != LocalKind.Directory)
+        {
+            ThrowIfLocked(path);
+            return;
+        }
+
+        if (context.Local.IsDataDirectory(path, out bool isRunning) && isRunning)
+        {
+            throw new IOException(
+                $"{context.Local.Describe(path)} is the data directory of a running Graft node, and a replicated file "
+                    + "needs its path. Move it out of the replicated directory."
+            );
+        }
+
+        foreach (byte[] name in context.Local.List(path) ?? [])
+        {
+            ThrowIfAnyInUse(path.Child(name));
+        }
+    }
+
     private TreePath? FindDataDirectory(TreePath directory)
     {
         if (directory.IsEmpty)
@@ -60,8 +87,11 @@ internal sealed class ForeignFiles(SyncContext context, Func<TreePath, LocalStat
     }
 
     // A copy that the application has stored, such as a user's upload, is mirrored like any other directory.
+    // A pattern such as data/** excludes only the directory's contents, so the check uses a file, as the import does.
     private bool IsForeign(TreePath directory) =>
-        context.Local.IsDataDirectory(directory, out bool isRunning) && (isRunning || HasUnreplicated(directory));
+        context.Local.IsDataDirectory(directory, out bool isRunning)
+        && !context.IsExcluded(directory.Child(Encoding.UTF8.GetBytes(DirectoryIdentity.Path)), false)
+        && (isRunning || HasUnreplicated(directory));
 
     private bool HasUnreplicated(TreePath path)
     {

@@ -399,6 +399,7 @@ internal sealed class TreeMirror(SyncContext context)
             }
             else
             {
+                Foreign.ThrowIfAnyInUse(path);
                 SetAside(path, rest);
             }
         }

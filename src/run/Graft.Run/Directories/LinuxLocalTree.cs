@@ -218,17 +218,29 @@ internal sealed class LinuxLocalTree : ILocalTree, IDisposable
 
     public bool IsLocked(TreePath database) => Probe(database, static file => LockedDatabase.IsLocked(file.Descriptor));
 
+    // The application's users may be able to upload files, so no single file is enough. The check uses only names,
+    // because another user's node writes files that only that user can read.
     public bool IsDataDirectory(TreePath directory, out bool isRunning)
     {
-        bool hasIdentity = Probe(ChildOf(DirectoryIdentity.Path), static file =>
+        bool isFound;
+        try
         {
-            Span<byte> start = stackalloc byte[DirectoryIdentity.Magic.Length];
-            return start[..file.Read(0, start)].SequenceEqual(DirectoryIdentity.Magic);
-        });
+            isFound =
+                Stat(ChildOf(DirectoryIdentity.Path)).Kind == LocalKind.File
+                && Stat(ChildOf(DirectoryIdentity.LockPath)).Kind == LocalKind.File
+                && (List(ChildOf("log")) ?? []).Any(static name =>
+                    Segment.TryParse(Encoding.UTF8.GetString(name), out _)
+                );
+        }
+        catch (IOException)
+        {
+            isFound = false;
+        }
+
         isRunning =
-            hasIdentity
+            isFound
             && Probe(ChildOf(DirectoryIdentity.LockPath), static file => FileCalls.HasExclusiveFlock(file.Descriptor));
-        return hasIdentity;
+        return isFound;
 
         TreePath ChildOf(string name) => directory.Child(Encoding.UTF8.GetBytes(name));
     }
