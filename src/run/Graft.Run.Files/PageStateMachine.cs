@@ -53,9 +53,8 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
     public bool IsDiskFull =>
         _replica is TreeReplica tree && _space is { } space && (space.IsShortOf(tree.PartsBytes) || space.IsWaiting);
 
-    /// <summary>The size to which the tree may grow on this node's disk, or 0 if that is unknown.</summary>
-    internal long CapacityBytes =>
-        Math.Max(0, (_account?.StateBytesMax ?? 0) - ((_replica as TreeReplica)?.OverheadBytes ?? 0));
+    /// <inheritdoc cref="TrashPolicy.FindUsage"/>
+    internal (long Stored, long Capacity) Usage => (((IDiskStateMachine)this).StateBytes, _account?.StateBytesMax ?? 0);
 
     bool IDiskStateMachine.IsUnreadOnFollowers => true;
 

@@ -59,7 +59,7 @@ internal sealed class ProgramNode : IAsyncDisposable
         );
         TrashPolicy trash = options.Trash with
         {
-            FindCapacity = () => _machine.CapacityBytes,
+            FindUsage = () => _machine.Usage,
             Warn = message => Log.Warns(logger, message),
         };
         _options = options with { Trash = trash };

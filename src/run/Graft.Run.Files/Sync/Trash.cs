@@ -170,21 +170,18 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     /// </remarks>
     internal async ValueTask KeepHeadroomAsync()
     {
-        if (
-            tree.TrashSize.Bytes > 0
-            && policy.FindCapacity() is > 0 and long capacity
-            && tree.TotalBytes > capacity / 2
-            && tree.TotalBytes - tree.TrashSize.Bytes <= capacity
-        )
+        (long stored, long capacity) = tree.TrashSize.Bytes > 0 ? policy.FindUsage() : default;
+        if (capacity > 0 && stored > capacity / 2 && stored - tree.TrashSize.Bytes <= capacity)
         {
-            long excess =
-                tree.TotalBytes - Math.Min((_peaks.Read().Bytes + capacity) / 2, capacity - (capacity / Parts));
+            // The peak is a sum of lengths, so it omits uploads and the unused parts of blocks.
+            long peak = _peaks.Read().Bytes + Math.Max(0, stored - tree.TotalBytes);
+            long excess = stored - Math.Min((peak + capacity) / 2, capacity - (capacity / Parts));
             if (excess <= 0 || time.GetTimestamp() < Volatile.Read(ref _countAt))
             {
                 return;
             }
 
-            if (tree.TotalBytes - tree.TrashSize.Bytes + CountUnstagedBytes() <= capacity)
+            if (stored - tree.TrashSize.Bytes + CountUnstagedBytes() <= capacity)
             {
                 await TryExpireEarlyAsync(SelectOldest((freed, _) => freed.Bytes < excess), SpaceReason);
             }

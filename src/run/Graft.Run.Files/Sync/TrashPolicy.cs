@@ -12,8 +12,11 @@ internal sealed record TrashPolicy
     /// <summary>The number of bytes by which the trash may exceed the largest recent size of the roots.</summary>
     internal long ExtraBytes { get; init; } = 1L << 30;
 
-    /// <summary>Returns the size to which the tree may grow on this node's disk, or 0 if that is unknown.</summary>
-    internal Func<long> FindCapacity { get; init; } = static () => 0;
+    /// <summary>
+    /// The tree's stored size, which includes uploads but not holes, and the size to which it may grow on this node's
+    /// disk, or 0 if that is unknown.
+    /// </summary>
+    internal Func<(long Stored, long Capacity)> FindUsage { get; init; } = static () => default;
 
     /// <summary>Logs that deleted entries weren't kept for the whole retention period, or were restored.</summary>
     internal Action<string> Warn { get; init; } = static _ => { };

@@ -1,12 +1,15 @@
 namespace Graft.Run.Files;
 
-/// <summary>Finds the changed files that the next publication must contain, from metadata alone. Thread-safe.</summary>
+/// <summary>Finds the changed files that the next publication must contain. Thread-safe.</summary>
 /// <remarks>Unlike a draft, this includes the files that a round hasn't reached yet.</remarks>
 internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracker, EntryInodes inodes)
 {
-    /// <summary>Returns the size of the files' data beyond the ends of their replicated versions.</summary>
+    private const int Block = TreeBatch.BlockBytes;
+    private const int Slices = 64;
+
+    /// <summary>Estimates the size of the files' data that their replicated versions lack.</summary>
     /// <remarks>
-    /// Deletions and truncations aren't subtracted, because they free nothing until all other changes are staged.
+    /// Deleted, truncated and overwritten data isn't subtracted, because it is freed only after all changes are staged.
     /// </remarks>
     internal long MeasureGrowth() => List().Sum(MeasureGrowth);
 
@@ -33,7 +36,7 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
             }
             else if (status.Kind == LocalKind.File && visited.Add(path))
             {
-                TreeEntry old = FindReplicated(path, status);
+                context.Tree.TryFind(FindOrigin(path, status), out TreeEntry old);
                 if ((old.Size, old.Attributes.ModifiedNs) != (status.Size, status.Attributes.ModifiedNs))
                 {
                     yield return new UnpublishedFile(path, status.Size, old.Size);
@@ -47,14 +50,44 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
     {
         try
         {
-            using ILocalFile? opened =
-                file.Size > file.OldSize ? context.Local.Open(file.Path, isWritable: false) : null;
-            return opened?.CountData(file.OldSize, file.Size) ?? 0;
+            using ILocalFile? opened = context.Local.Open(file.Path, isWritable: false);
+            return opened is null ? 0 : opened.CountData(file.OldSize, file.Size) + EstimateOverwritten(file, opened);
         }
         catch (IOException)
         {
-            return file.Size - file.OldSize;
+            return Math.Max(0, file.Size - file.OldSize);
         }
+    }
+
+    // Only the blocks that differ are sent, even for a new inode, and a full comparison would take too long. A slice
+    // counts only if both of its ends differ, because an overestimate keeps the trash from giving way to a valid write.
+    private long EstimateOverwritten(UnpublishedFile file, ILocalFile opened)
+    {
+        long size = Math.Min(file.Size, file.OldSize);
+        using ITreeContent? old = size == 0 ? null : context.Tree.Open(FindOrigin(file.Path, opened.Stat()));
+        if (old is not { Entry.Kind: TreeEntryKind.File })
+        {
+            return 0;
+        }
+
+        long bytes = 0;
+        long slice = BlockHeap.CountBlocks((size + Slices - 1) / Slices) * Block;
+        for (long from = 0; from < size; from += slice)
+        {
+            long to = Math.Min(size, from + slice);
+            bool isChanged = Differs(opened, old, from, size) && Differs(opened, old, (to - 1) / Block * Block, size);
+            bytes += isChanged ? opened.CountData(from, to) : 0;
+        }
+
+        return bytes;
+    }
+
+    private static bool Differs(ILocalFile file, ITreeContent old, long offset, long size)
+    {
+        int length = (int)Math.Min(Block, size - offset);
+        Span<byte> local = stackalloc byte[length];
+        Span<byte> replica = stackalloc byte[length];
+        return !local[..file.Read(offset, local)].SequenceEqual(replica[..old.Read(offset, replica)]);
     }
 
     // The contents of a directory that was created or moved here may have had no events.
@@ -62,11 +95,8 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
         tracker.Observe(directory, isScanned: false).Changes.ScanAt > 0 || inodes.FindSource(status) != directory;
 
     // A renamed file isn't sent again, but a hard link is.
-    private TreeEntry FindReplicated(TreePath path, in LocalStatus status)
-    {
-        TreePath origin = inodes.FindSource(status) is { } source && Stat(source).Inode != status.Inode ? source : path;
-        return context.Tree.TryFind(origin, out TreeEntry entry) ? entry : default;
-    }
+    private TreePath FindOrigin(TreePath path, in LocalStatus status) =>
+        inodes.FindSource(status) is { } source && Stat(source).Inode != status.Inode ? source : path;
 
     // A round reports the paths that are unreadable.
     private LocalStatus Stat(TreePath path)

@@ -84,9 +84,6 @@ internal sealed class TreeReplica : IPageReplica
     /// <summary>The size of a snapshot once the incomplete transactions have committed. Thread-safe.</summary>
     internal long StateBytes => Volatile.Read(ref _blockBytes) + _view.DatabaseBytes + PartsBytes;
 
-    /// <summary>The space that uploads and partly used blocks take beyond the files' lengths. Thread-safe.</summary>
-    internal long OverheadBytes => Math.Max(0, Volatile.Read(ref _blockBytes) - _view.FileBytes);
-
     /// <inheritdoc cref="PageStore.ReclaimableBytes"/>
     internal long ReclaimableBytes => _store.ReclaimableBytes;
 

@@ -274,6 +274,50 @@ public sealed partial class DirectorySyncTests
         Assert.Equal((kept < 10, kept), (isFreed, ListTrash().Length));
     }
 
+    [Theory]
+    // The disk has space for 4 units, and the trash has 10.
+    [InlineData("rewritten", 14, 0)]
+    [InlineData("rewritten", 15, 10)]
+    [InlineData("replaced", 15, 10)]
+    [InlineData("filled", 15, 10)]
+    public async Task Overwriting_a_file_expires_the_trash_only_if_the_new_data_then_fits(
+        string change,
+        int units,
+        int kept
+    )
+    {
+        ModelInode image = Write(_files.Root, Repeat(change == "filled" ? 0 : 1), "image");
+        await FillTrashAsync();
+        RejectAbove(Tree.TotalBytes + (4 * Unit));
+        if (change == "replaced")
+        {
+            _files.Delete(image);
+            Write(_files.Root, Repeat(2), "image");
+        }
+        else
+        {
+            _files.Write(image, Repeat(2));
+        }
+
+        await TryCommitAsync();
+        string? failure = await TryCommitAsync();
+
+        Assert.Equal((units == 14, kept), (failure is null, ListTrash().Length));
+
+        byte[] Repeat(int value) => [.. Enumerable.Repeat((byte)value, units * Unit)];
+    }
+
+    [Fact]
+    public async Task A_nearly_equal_replacement_does_not_keep_the_trash_from_giving_way()
+    {
+        ModelInode image = WriteUnits(_files.Root, 64, "image");
+        await FillTrashAsync();
+        _files.Delete(image);
+        Write(_files.Root, [2, .. image.Data[1..^1], 2], "image");
+
+        Assert.True(await _run.FreeSpace!(new SpaceShortage(9 * Unit, 100)));
+    }
+
     [Fact]
     public async Task Renamed_patched_and_excluded_files_do_not_keep_the_trash_from_giving_way()
     {
@@ -303,13 +347,7 @@ public sealed partial class DirectorySyncTests
         int keptMax
     )
     {
-        // Staged blocks take disk space before they count as data, which lowers the capacity.
-        await BeginRunAsync(
-            _context with
-            {
-                Trash = _context.Trash with { FindCapacity = () => (12 * Unit) - _stagedBytes },
-            }
-        );
+        await BeginRunWithCapacityAsync(13 * Unit);
         await FillTrashAsync();
         RejectAbove(22 * Unit);
         bool isExpiring = false;
@@ -330,10 +368,29 @@ public sealed partial class DirectorySyncTests
         Assert.InRange(ListTrash().Length, keptMin, keptMax);
     }
 
+    [Theory]
+    [InlineData(42, 10)]
+    [InlineData(11, 9)]
+    public async Task The_holes_of_a_sparse_file_do_not_count_toward_the_capacity(int capacity, int kept)
+    {
+        await BeginRunAsync(
+            _context with
+            {
+                Trash = _context.Trash with { FindUsage = () => (_log.Machine.Usage.Stored, capacity * Unit) },
+            }
+        );
+        Write(_files.Root, new byte[30 * Unit], "image");
+        await FillTrashAsync();
+
+        await _sync.KeepHeadroomAsync();
+
+        Assert.Equal(kept, ListTrash().Length);
+    }
+
     [Fact]
     public async Task The_trash_stays_while_the_roots_alone_exceed_the_capacity()
     {
-        await BeginRunAsync(_context with { Trash = _context.Trash with { FindCapacity = static () => 99 } });
+        await BeginRunWithCapacityAsync(99);
         ModelInode[] files = [.. "ab".Select(name => Write(_files.Root, new byte[100], $"{name}"))];
         await CommitAsync();
         await DeleteSlowlyAsync(files[0]);
@@ -350,7 +407,7 @@ public sealed partial class DirectorySyncTests
     [InlineData(200, "r/c")]
     public async Task The_trash_leaves_a_tenth_of_the_capacity_free(long capacity, string expected)
     {
-        await BeginRunAsync(_context with { Trash = _context.Trash with { FindCapacity = () => capacity } });
+        await BeginRunWithCapacityAsync(capacity);
         ModelInode[] files = [.. "abc".Select(name => Write(_files.Root, new byte[100], $"{name}"))];
         await CommitAsync();
         await DeleteSlowlyAsync(files);
@@ -363,7 +420,7 @@ public sealed partial class DirectorySyncTests
     [Fact]
     public async Task The_trash_gets_half_of_the_capacity_that_the_roots_leave()
     {
-        await BeginRunAsync(_context with { Trash = _context.Trash with { FindCapacity = static () => 1100 } });
+        await BeginRunWithCapacityAsync(1100);
 
         for (int i = 0; i < 10; i++)
         {
@@ -476,6 +533,14 @@ public sealed partial class DirectorySyncTests
 
         Assert.Equal(["r/file", "r/36.db", "r/37.db", "r/38.db", "r/39.db"], ListTrash());
     }
+
+    private async Task BeginRunWithCapacityAsync(long capacity) =>
+        await BeginRunAsync(
+            _context with
+            {
+                Trash = _context.Trash with { FindUsage = () => (Tree.TotalBytes + _stagedBytes, capacity) },
+            }
+        );
 
     private ModelInode WriteUnits(ModelInode directory, int units, string name) =>
         Write(directory, [.. Enumerable.Repeat((byte)1, units * Unit)], name);
