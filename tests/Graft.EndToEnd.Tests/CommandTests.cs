@@ -265,14 +265,7 @@ public sealed class CommandTests : IAsyncDisposable
         string command =
             $"exec env GRAFT_HISTORY={_nodes.PathOf("history")} GRAFT_PAGER='sed s/^/paged:/' EDITOR='sed -i "
             + $"s/7/9/' TERM=xterm {GraftCommand.InShell} sql -c {_nodes.Addresses[0]}";
-        using Process shell = Process.Start(
-            new ProcessStartInfo("/usr/bin/script", ["-qec", command, "/dev/null"])
-            {
-                RedirectStandardInput = true,
-                RedirectStandardOutput = true,
-                UseShellExecute = false,
-            }
-        )!;
+        using Process shell = StartInTerminal(command);
         try
         {
             // The terminal interprets keys that arrive while the shell is not reading, so each step waits for the
@@ -331,6 +324,45 @@ public sealed class CommandTests : IAsyncDisposable
             kept
         );
     }
+
+    [Fact]
+    public async Task Ctrl_C_ends_a_password_prompt_and_a_confirmation()
+    {
+        Prerequisite.RequireProgram("script");
+        await _nodes.StartAsync(1);
+        await _nodes.ExpectAsync(0, "database", "create", "shop", "-c", _nodes.Addresses[0]);
+
+        await InterruptAsync("query 'SELECT 1' --user ann", "Password for ann: ");
+        await InterruptAsync("database drop shop", "to confirm: ");
+
+        async Task InterruptAsync(string arguments, string prompt)
+        {
+            using Process command = StartInTerminal(
+                $"exec {GraftCommand.InShell} {arguments} -c {_nodes.Addresses[0]}"
+            );
+            try
+            {
+                await TypeAsync(command, "", prompt);
+                await TypeAsync(command, "\u0003", "[interrupted]");
+                await command.WaitForExitAsync(_nodes.Bound);
+                Assert.Equal(130, command.ExitCode);
+            }
+            finally
+            {
+                command.Kill(entireProcessTree: true);
+            }
+        }
+    }
+
+    private static Process StartInTerminal(string command) =>
+        Process.Start(
+            new ProcessStartInfo("/usr/bin/script", ["-qec", command, "/dev/null"])
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                UseShellExecute = false,
+            }
+        )!;
 
     private async Task TypeAsync(Process shell, string keys, string expected)
     {

@@ -7,8 +7,7 @@ namespace Graft.Cli;
 /// <summary>Parses the command line, runs the command and returns the exit code.</summary>
 internal static class GraftProgram
 {
-    // After the first Ctrl+C, the command has this long to report the outcome. A second Ctrl+C terminates the process
-    // immediately.
+    // After a signal, the command has this long to report the outcome.
     private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(30);
 
     private const int ClosedOutput = 141;
@@ -22,7 +21,7 @@ internal static class GraftProgram
         ParseResult parsed = Parse(typed, globals, terminal);
         try
         {
-            return await InvokeAsync(parsed, typed, terminal);
+            return await InvokeAsync(parsed, typed, terminal, isNested: false);
         }
         catch (FailureException failed)
         {
@@ -75,8 +74,15 @@ internal static class GraftProgram
 
     /// <summary>Runs a command from within another command.</summary>
     /// <exception cref="FailureException">The command failed. The failure has not been printed.</exception>
-    internal static Task<int> RunWithinAsync(IReadOnlyList<string> typed, Terminal terminal) =>
-        InvokeAsync(Parse(typed, NewGlobals(), terminal), typed, terminal);
+    internal static Task<int> RunWithinAsync(IReadOnlyList<string> typed, Terminal terminal)
+    {
+        if (terminal.IsInputTerminal && terminal.In is TypedInput input)
+        {
+            terminal = terminal with { In = input.Blocking };
+        }
+
+        return InvokeAsync(Parse(typed, NewGlobals(), terminal), typed, terminal, isNested: true);
+    }
 
     /// <summary>Parses a command line without running the command.</summary>
     internal static Invocation Read(IReadOnlyList<string> typed, Terminal terminal)
@@ -109,7 +115,12 @@ internal static class GraftProgram
             .Build(globals, terminal, typed is [var first, ..] ? first : null)
             .Parse([.. typed], new ParserConfiguration { ResponseFileTokenReplacer = null });
 
-    private static Task<int> InvokeAsync(ParseResult parsed, IReadOnlyList<string> typed, Terminal terminal)
+    private static Task<int> InvokeAsync(
+        ParseResult parsed,
+        IReadOnlyList<string> typed,
+        Terminal terminal,
+        bool isNested
+    )
     {
         if ((WordFlags.Of(typed, parsed) ?? ParseFailure.Of(typed, parsed)) is { } failure)
         {
@@ -121,10 +132,10 @@ internal static class GraftProgram
             Output = terminal.Out,
             Error = terminal.Error,
             EnableDefaultExceptionHandler = false,
-            ProcessTerminationTimeout = FindTerminationTimeout(parsed, terminal),
+            ProcessTerminationTimeout = null,
         };
-        return configuration.ProcessTerminationTimeout is { } timeout
-            ? HangupSignal.RunAsync(hangup => parsed.InvokeAsync(configuration, hangup), timeout)
+        return FindTerminationTimeout(parsed, terminal) is { } timeout
+            ? StopSignals.RunAsync(signaled => parsed.InvokeAsync(configuration, signaled), timeout, isNested)
             : parsed.InvokeAsync(configuration);
     }
 }

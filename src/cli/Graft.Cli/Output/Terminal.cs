@@ -21,10 +21,9 @@ internal sealed record Terminal
     internal TextReader In
     {
         get =>
-            field ??=
-                !IsInputTerminal ? new StrictTextReader(OpenInput(), "convert the input to UTF-8")
-                : OperatingSystem.IsWindows() ? WindowsConsole.OpenInput()
-                : Console.In;
+            field ??= IsInputTerminal
+                ? new TypedInput(OperatingSystem.IsWindows() ? WindowsConsole.OpenInput() : Console.In)
+                : new StrictTextReader(OpenInput(), "convert the input to UTF-8");
         init;
     }
 

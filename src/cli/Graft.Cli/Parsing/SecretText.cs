@@ -6,6 +6,8 @@ namespace Graft.Cli;
 /// <summary>Reads passwords and other secrets from sources that other users can't observe.</summary>
 internal static class SecretText
 {
+    private const char ControlC = '\u0003';
+
     /// <summary>Returns the first line of a secret or token file that is not empty, a comment or <c>*</c>.</summary>
     /// <exception cref="FailureException">The file can't be read, or has no such line.</exception>
     internal static string ReadFile(string path) => FindSecret(ReadLines(path))?.Trim() ?? throw Empty(path);
@@ -56,6 +58,7 @@ internal static class SecretText
 
     /// <summary>Prompts for a secret, with echo turned off.</summary>
     /// <returns>Null if the input is not a terminal, or nothing was entered.</returns>
+    /// <exception cref="FailureException">The user pressed Ctrl+C.</exception>
     internal static string? Prompt(Terminal terminal, string question)
     {
         if (!terminal.IsInputTerminal)
@@ -63,13 +66,13 @@ internal static class SecretText
             return null;
         }
 
+        // A signal can't end the blocking read, so read Ctrl+C as a key.
+        bool wasKey = Console.TreatControlCAsInput;
+        Console.TreatControlCAsInput = true;
         terminal.Error.Write(question);
         var text = new StringBuilder();
-        for (
-            ConsoleKeyInfo key = Console.ReadKey(intercept: true);
-            key.Key != ConsoleKey.Enter;
-            key = Console.ReadKey(intercept: true)
-        )
+        ConsoleKeyInfo key;
+        while ((key = Console.ReadKey(intercept: true)) is not ({ Key: ConsoleKey.Enter } or { KeyChar: ControlC }))
         {
             if (key.Key == ConsoleKey.Backspace)
             {
@@ -81,7 +84,13 @@ internal static class SecretText
             }
         }
 
+        Console.TreatControlCAsInput = wasKey;
         terminal.Error.WriteLine();
+        if (key.KeyChar == ControlC)
+        {
+            throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted"));
+        }
+
         return text.Length > 0 ? EnsureValidUtf8(text.ToString(), "the input") : null;
     }
 
