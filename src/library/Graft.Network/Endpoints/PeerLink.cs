@@ -45,7 +45,7 @@ internal sealed class PeerLink
         (_endpoint, Node, _random) = (endpoint, node, random);
         (_options, _time) = (endpoint.Options, endpoint.Time);
         _since = _time.GetUtcNow();
-        _pings = new PingTimes(_time);
+        _pings = new PingTimes(_time, _options.PingInterval);
         _timer = NodeTimer.Create(_time, static link => ((PeerLink)link!).OnTimer(), this);
         Loop = Task.CompletedTask;
     }

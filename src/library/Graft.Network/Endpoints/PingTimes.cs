@@ -4,15 +4,15 @@ namespace Graft.Network;
 /// Link measurements derived from pongs: the peer's idle time, the round-trip time and the clock offset. Guarded by the
 /// link's lock.
 /// </summary>
-internal sealed class PingTimes(TimeProvider time)
+/// <param name="time">The clock.</param>
+/// <param name="interval">The interval of the periodic pings.</param>
+internal sealed class PingTimes(TimeProvider time, TimeSpan interval)
 {
-    private ulong _last;
-    private long _sentAt;
+    // Later pings aren't recorded, but their pongs still acknowledge the recorded ones.
+    private const int AwaitedMax = 64;
 
-    // The ping whose pong will set AnsweredFrom. The next such ping is chosen only after that pong arrives. Tracking
-    // the latest ping would not work: if the round trip exceeds the ping interval, the latest ping is always
-    // outstanding.
-    private (ulong Number, long At)? _awaited;
+    private readonly Queue<(ulong Number, long At)> _awaited = new();
+    private ulong _last;
     private long _heardAt;
 
     // An estimate of the peer's wall-clock time, and the timestamp of that estimate. Extrapolated with the monotonic
@@ -29,7 +29,7 @@ internal sealed class PingTimes(TimeProvider time)
     internal TimeSpan? ClockOffset => _wall + time.GetElapsedTime(_wallAt) - time.GetUtcNow();
 
     /// <summary>
-    /// The send timestamp of a recent acknowledged ping, or null if no ping has been acknowledged. The peer has heard
+    /// The send timestamp of the last acknowledged ping, or null if no ping has been acknowledged. The peer has heard
     /// from this node since that time.
     /// </summary>
     internal long? AnsweredFrom { get; private set; }
@@ -42,7 +42,7 @@ internal sealed class PingTimes(TimeProvider time)
     {
         End();
         _heardAt = time.GetTimestamp();
-        _awaited = null;
+        _awaited.Clear();
     }
 
     /// <summary>Records the end of the connection. The estimate of the peer's clock is kept.</summary>
@@ -52,9 +52,12 @@ internal sealed class PingTimes(TimeProvider time)
     /// <returns>The ping's sequence number.</returns>
     internal ulong Next()
     {
-        _sentAt = time.GetTimestamp();
         _last++;
-        _awaited ??= (_last, _sentAt);
+        if (_awaited.Count < AwaitedMax)
+        {
+            _awaited.Enqueue((_last, time.GetTimestamp()));
+        }
+
         return _last;
     }
 
@@ -64,18 +67,18 @@ internal sealed class PingTimes(TimeProvider time)
     internal void OnPong(ulong ping, DateTimeOffset? wall)
     {
         _heardAt = time.GetTimestamp();
-        if (ping >= _awaited?.Number)
+        while (_awaited.TryPeek(out (ulong Number, long At) sent) && sent.Number <= ping)
         {
-            AnsweredFrom = _awaited.Value.At;
-            _awaited = null;
-        }
+            AnsweredFrom = _awaited.Dequeue().At;
 
-        if (ping == _last)
-        {
-            TimeSpan roundTrip = time.GetElapsedTime(_sentAt);
-            RoundTrip = roundTrip;
-            _wall = wall + (roundTrip / 2);
-            _wallAt = _heardAt;
+            // A longer round trip may have waited in one direction only, which would distort the clock offset.
+            TimeSpan roundTrip = time.GetElapsedTime(sent.At);
+            if (sent.Number == ping && roundTrip <= interval)
+            {
+                RoundTrip = roundTrip;
+                _wall = wall + (roundTrip / 2);
+                _wallAt = _heardAt;
+            }
         }
     }
 }
