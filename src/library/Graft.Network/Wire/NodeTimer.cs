@@ -153,6 +153,7 @@ internal sealed class NodeTimer : ITimer, IThreadPoolWorkItem
         {
             if (timer._dueAt <= now)
             {
+                CpuStarvation.RecordTimer(timer._dueAt, now);
                 timer._dueAt = After(timer._period);
                 Due.Add(timer);
             }

@@ -1,3 +1,4 @@
+using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Server;
@@ -74,7 +75,7 @@ internal sealed class GcTrigger(TimeProvider time, Action<bool> collect, Func<lo
     internal QuietWatch ReturnWhenQuiet(Func<int> countDatabases) =>
         new(
             time,
-            () => new(GC.GetTotalAllocatedBytes(), Environment.WorkingSet, countDatabases()),
+            () => new(GC.GetTotalAllocatedBytes(), Environment.WorkingSet, countDatabases(), CpuStarvation.IsRecent),
             () =>
             {
                 if (countDatabases() > 0)

@@ -35,10 +35,12 @@ internal sealed class QuietWatch : IDisposable
 
     private void Check(Action quiet)
     {
-        (long allocated, long resident, int databases) = _measure();
+        (long allocated, long resident, int databases, bool isStarved) = _measure();
         long recent = allocated - Interlocked.Exchange(ref _allocated, allocated);
         _leastResident = Math.Min(_leastResident, resident);
-        if (recent > QuietBytesMax + (databases * QuietBytesPerDatabase))
+
+        // A starved process allocates slowly even under load, and would take long for a collection.
+        if (isStarved || recent > QuietBytesMax + (databases * QuietBytesPerDatabase))
         {
             _burst += recent;
         }
@@ -52,5 +54,11 @@ internal sealed class QuietWatch : IDisposable
     /// <param name="AllocatedBytes">What the process has allocated so far.</param>
     /// <param name="ResidentBytes">Its working set.</param>
     /// <param name="Databases">The number of named databases.</param>
-    internal readonly record struct Sample(long AllocatedBytes, long ResidentBytes, int Databases);
+    /// <param name="IsStarved">Whether its threads have had to wait long for a CPU.</param>
+    internal readonly record struct Sample(
+        long AllocatedBytes,
+        long ResidentBytes,
+        int Databases,
+        bool IsStarved = false
+    );
 }

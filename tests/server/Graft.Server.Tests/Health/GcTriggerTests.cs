@@ -43,6 +43,22 @@ public sealed class GcTriggerTests
         Assert.Equal([502L], reported);
     }
 
+    [Fact]
+    public void A_process_that_is_starved_of_CPU_is_not_quiet()
+    {
+        var clock = new HandClock();
+        (bool isStarved, int returns) = (true, 0);
+        using var watch = new QuietWatch(clock, () => new(300 * Mebi, 0, 0, isStarved), () => returns++);
+
+        clock.Ring!();
+        clock.Ring!();
+        int returnsWhileStarved = returns;
+        isStarved = false;
+        clock.Ring!();
+
+        Assert.Equal((0, 1), (returnsWhileStarved, returns));
+    }
+
     // With 1,000 databases, an idle node that is scraped allocates about 120 MiB in each interval.
     [Theory]
     [InlineData(300, 0)]
