@@ -38,22 +38,11 @@ internal readonly record struct DjangoTimestamp(DateOnly Date, TimeOnly? Time)
         return rest < 0 ? (days - 1, rest + TimeSpan.MicrosecondsPerDay) : (days, rest);
     }
 
-    public override string ToString()
-    {
-        if (Time is not { } time)
-        {
-            return Format(Date);
-        }
-
-        // .NET writes the format "O" several times faster than a custom format.
-        Span<char> text = stackalloc char["0001-01-01T00:00:00.0000000".Length];
-        _ = Date.ToDateTime(time).TryFormat(text, out _, "O", CultureInfo.InvariantCulture);
-        text["0001-01-01".Length] = ' ';
-        return new string(text[..^UnusedCharacters(time)]);
-    }
+    public override string ToString() => Time is { } time ? $"{Format(Date)} {Format(time)}" : Format(Date);
 
     internal static string Format(DateOnly date) => date.ToString("O", CultureInfo.InvariantCulture);
 
+    // .NET writes the format "O" several times faster than a custom format.
     internal static string Format(TimeOnly time) =>
         time.ToString("O", CultureInfo.InvariantCulture)[..^UnusedCharacters(time)];
 
