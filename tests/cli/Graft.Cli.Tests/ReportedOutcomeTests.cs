@@ -172,10 +172,12 @@ public sealed class ReportedOutcomeTests : IDisposable
 
         TestTerminal rolledBack = await RunAsync($"{Kept}; BEGIN; INSERT INTO t VALUES ('lost') RETURNING a; no; END");
         TestTerminal stopped = await RunAsync($"{Kept}; START TRANSACTION; DELETE FROM t; COMMIT");
+        TestTerminal refused = await RunAsync($"{Kept}; INSERT INTO missing VALUES (1); DROP TABLE t; {Kept}");
 
         Assert.Contains("kept", rolledBack.Out, StringComparison.Ordinal);
         Assert.DoesNotContain("lost", rolledBack.Out, StringComparison.Ordinal);
         Assert.Contains("the later statements didn't run", stopped.Talk, StringComparison.Ordinal);
+        Assert.Contains("a drop was refused", refused.Talk, StringComparison.Ordinal);
 
         Task<TestTerminal> RunAsync(string sql) =>
             new TestTerminal().ExpectAsync(7, "command", "--continue-on-error", sql, "-c", server.Peer);

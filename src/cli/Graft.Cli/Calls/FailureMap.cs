@@ -268,6 +268,14 @@ internal static class FailureMap
                 ],
             }
             : error;
+        if (response.Results is [.., SqlFailure last] && last.Message == SqlErrors.DropAfterFailure)
+        {
+            error = error with
+            {
+                Facts = [.. error.Facts, "a drop was refused because of this error; the later statements didn't run"],
+            };
+        }
+
         return mayKeepRows ? error with { Facts = [.. error.Facts, KeptRows.Explanation] } : error;
     }
 
