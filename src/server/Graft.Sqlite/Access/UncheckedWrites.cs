@@ -44,10 +44,10 @@ internal sealed class UncheckedWrites
     }
 
     /// <summary>Records what compiling a cached statement again would record.</summary>
-    internal void RecordCached(CachedStatement cached)
+    internal void RecordCached(Write[] writes, bool mayReplace)
     {
-        MayReplace |= Replacements.HasReplace(cached.Statement.Sql);
-        foreach (Write write in cached.Writes ?? [])
+        MayReplace |= mayReplace;
+        foreach (Write write in writes)
         {
             Record(write);
         }

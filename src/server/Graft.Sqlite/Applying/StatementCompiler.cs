@@ -25,7 +25,7 @@ internal sealed class StatementCompiler(
         }
 
         _gate.Restore(cached.Grant, _authorizer.Rights);
-        _authorizer.Unchecked?.RecordCached(cached);
+        _authorizer.Unchecked?.RecordCached(cached.Writes ?? [], Replacements.HasReplace(cached.Statement.Sql));
         return true;
     }
 

@@ -23,13 +23,7 @@ internal static class QueryErrors
 
     internal const string ReadOnly = "a query can't modify the database; send the statement as a write";
 
-    private const string TooExpensive =
+    internal const string TooExpensive =
         "the query is too expensive: its views and common table expressions expand to millions of tokens, or are "
         + "nested more than 1,000 levels deep; split it into simpler queries";
-
-    /// <summary>Returns the error for a query that is too expensive to compile; null if it isn't.</summary>
-    internal static string? OfCost(in SqlCost cost) =>
-        cost.Work > SqlRequest.StepBudgetMax || cost.Depth > SqlMeasure.DepthMax ? TooExpensive
-        : cost.HasDeepSubqueries ? SqlErrors.SubqueriesTooDeep
-        : null;
 }

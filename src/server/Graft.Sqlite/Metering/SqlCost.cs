@@ -49,6 +49,12 @@ internal readonly record struct SqlCost(long Work, long Words, int Tables, int D
     /// </summary>
     internal bool HasDeepSubqueries => Nesting - 1 > SqlMeasure.NestingMax;
 
+    /// <summary>Returns the error for a query that is too expensive to compile; null if it isn't.</summary>
+    internal string? FindQueryError() =>
+        Work > SqlRequest.StepBudgetMax || Depth > SqlMeasure.DepthMax ? QueryErrors.TooExpensive
+        : HasDeepSubqueries ? SqlErrors.SubqueriesTooDeep
+        : null;
+
     /// <summary>Combines this cost with that of another piece at the same nesting level.</summary>
     internal SqlCost With(in SqlCost other) =>
         new(

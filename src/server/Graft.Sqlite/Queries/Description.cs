@@ -33,7 +33,7 @@ internal static class Description
 
             // Describing compiles the statement, so the same compile limits apply.
             SqlCost cost = reader.Measure.First(sql, reader.Costs, out _);
-            if (QueryErrors.OfCost(cost) is { } tooExpensive)
+            if (cost.FindQueryError() is { } tooExpensive)
             {
                 return Refused(ResultCode.TooBig, tooExpensive);
             }

@@ -174,7 +174,7 @@ internal static class QueryRun
         while (at < sql.Length && !state.Ended && !state.HasItemFailed)
         {
             SqlCost cost = reader.Measure.First(sql[at..], reader.Costs, out _);
-            if (QueryErrors.OfCost(cost) is { } tooExpensive)
+            if (cost.FindQueryError() is { } tooExpensive)
             {
                 state.Refuse(ResultCode.TooBig, tooExpensive);
                 return;

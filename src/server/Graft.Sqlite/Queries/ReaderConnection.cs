@@ -117,7 +117,7 @@ internal static unsafe class ReaderConnection
     private static SqlFailure? Prepare(Reader reader, byte[] sql)
     {
         SqlCost cost = reader.Measure.First(sql, reader.Costs, out _);
-        if (QueryErrors.OfCost(cost) is { } tooExpensive)
+        if (cost.FindQueryError() is { } tooExpensive)
         {
             return Failure(ResultCode.TooBig, tooExpensive);
         }
