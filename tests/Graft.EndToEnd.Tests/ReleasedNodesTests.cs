@@ -32,7 +32,7 @@ public sealed class ReleasedNodesTests(ITestOutputHelper output) : IAsyncDisposa
     /// <summary>A cluster with statements refuses transactions until it has converted itself.</summary>
     [Theory]
     [InlineData("effects")]
-    [InlineData("statements")]
+    [InlineData("statements", Traits = ["Tier", "Long"])]
     [Trait("Needs", "released-cli")]
     public async Task No_write_is_lost_in_a_rollback_and_a_rolling_upgrade_under_load(string mode)
     {

@@ -19,8 +19,8 @@ public sealed class LogByteSweepTests
     private const int SmallBytes = 128;
     private const int StrideInLarge = 97;
 
-    // The default tier flips every fifth of the chosen bytes, which still hits every 8-byte field.
-    private static readonly int Stride = TestTier.Size(quick: 5, all: 1);
+    // Only --long flips all of the chosen bytes. The other strides still hit every 8-byte field.
+    private static readonly int Stride = TestTier.Size(quick: 5, all: 3, soak: 1);
 
     private static readonly int BitsPerByte = int.TryParse(
         Environment.GetEnvironmentVariable("GRAFT_SWEEP_BITS"),

@@ -22,8 +22,8 @@ public sealed class StoreFaultTests
     internal void Power_may_be_lost_in_any_call_with_any_subset_of_pending_writes(JournalOrder order) =>
         ForEachDeath(order, driver =>
         {
-            // The default tier checks every seventh outcome, starting with a different one at each call.
-            int stride = TestTier.Size(7, 1);
+            // Only --long checks every outcome. The other tiers start with a different one at each call.
+            int stride = TestTier.Size(7, 3, 1);
             foreach ((int index, Action<SimulatedDisk> crash) in Survivals.Of(driver.Disk).Index())
             {
                 if ((index + driver.Disk.CallCount) % stride == 0)

@@ -76,7 +76,7 @@ public sealed class StateDifferentialTests
 
     private readonly ReexecutionAudit _audit = new();
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestTier.Size(4, 40))];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestTier.Size(4, 12, 40))];
 
     [Theory]
     [Trait("Tier", "All")]

@@ -28,8 +28,6 @@ public sealed class ReplayCorpusTests
                 .Select(static rules => rules.Number),
         ];
 
-    private static int Scripts => TestTier.Size(QuickScripts, all: int.MaxValue);
-
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     /// <summary>Old logs and archives contain these commands, and each node computes their results again.</summary>
@@ -40,7 +38,7 @@ public sealed class ReplayCorpusTests
         string[] differences = await CompareAsync(
             $"rules-{set}-statements.gz",
             () => OpenAsync(ReplicationMode.Statements, set),
-            Scripts
+            script => IsSampled(script, set)
         );
 
         Assert.True(differences.Length == 0, Summarize(differences));
@@ -54,7 +52,7 @@ public sealed class ReplayCorpusTests
         string[] differences = await CompareAsync(
             $"rules-{set}-effects.gz",
             () => OpenAsync(ReplicationMode.Effects, set),
-            Scripts
+            script => IsSampled(script, set)
         );
 
         Assert.True(differences.Length == 0, Summarize(differences));
@@ -66,7 +64,7 @@ public sealed class ReplayCorpusTests
         string[] differences = await CompareAsync(
             "rules-2-statements.gz",
             () => OpenAsync(ReplicationMode.Statements, 3),
-            QuickScripts
+            static script => script < QuickScripts
         );
 
         Assert.NotEmpty(differences);
@@ -96,9 +94,17 @@ public sealed class ReplayCorpusTests
         await WriteAsync(Path.Join(directory, $"rules-{set}-effects.gz"), results);
 
         Assert.Empty(
-            await CompareAsync($"rules-{set}-effects.gz", () => OpenAsync(ReplicationMode.Effects, set), int.MaxValue)
+            await CompareAsync(
+                $"rules-{set}-effects.gz",
+                () => OpenAsync(ReplicationMode.Effects, set),
+                static _ => true
+            )
         );
     }
+
+    // Four sets have effects, so --all runs every script under at least one set in each mode.
+    private static bool IsSampled(int script, int set) =>
+        TestTier.Size(quick: script < QuickScripts, all: (script + set) % 4 == 0, soak: true);
 
     private static Task<TestDatabase> OpenAsync(ReplicationMode mode, int set) =>
         TestDatabase.OpenAsync(mode, options => options with { Rules = RuleSets.All[set - 1] });
@@ -107,7 +113,11 @@ public sealed class ReplayCorpusTests
         $"{differences.Length} results differ from the release's:\n{string.Join('\n', differences.Take(10))}";
 
     // Returns the first difference of each script, because the later ones usually follow from it.
-    private static async Task<string[]> CompareAsync(string recording, Func<Task<TestDatabase>> open, int scriptsMax)
+    private static async Task<string[]> CompareAsync(
+        string recording,
+        Func<Task<TestDatabase>> open,
+        Func<int, bool> includes
+    )
     {
         Assert.SkipUnless(
             SqliteLibrary.Load(null).Version == "3.53.4"
@@ -120,7 +130,7 @@ public sealed class ReplayCorpusTests
         string[][] recorded = await ReadAsync(path);
         Assert.Equal(scripts.Select(static lines => lines.Length), recorded.Select(static lines => lines.Length));
         var differences = new List<string>();
-        foreach ((int number, string[] script) in scripts.Take(scriptsMax).Index())
+        foreach ((int number, string[] script) in scripts.Index().Where(each => includes(each.Index)))
         {
             byte[][] commands = [.. script.Select(static line => Convert.FromHexString(line))];
             string[] now = await DecidedCommands.DecideAsync(open, commands);

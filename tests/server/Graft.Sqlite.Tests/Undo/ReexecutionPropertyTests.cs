@@ -42,7 +42,7 @@ public sealed class ReexecutionPropertyTests
         "INSERT INTO e(v) VALUES (vector32(json_array(random() % 9, 1)))",
     ];
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestTier.Size(4, 24, 400))];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, TestTier.Size(4, 12, 400))];
 
     [Fact]
     public void A_commit_without_a_replay_has_the_result_of_its_replay() =>
