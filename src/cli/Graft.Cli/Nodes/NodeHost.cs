@@ -42,6 +42,7 @@ internal sealed class NodeHost : IAsyncDisposable
     {
         if (start.Unchanged is not { } unchanged)
         {
+            PathClaims.ThrowIfReplicated(start.Server.DataDirectory!);
             return new NodeHost(await GraftServer.StartAsync(start.Server, cancellation), program: null);
         }
 

@@ -1,6 +1,7 @@
 using System.Text;
 using Graft.Run.Files;
 using Graft.Run.Supervisor;
+using Graft.Storage;
 
 namespace Graft.Run;
 
@@ -29,11 +30,17 @@ internal sealed class PathClaims : IDisposable
     private const string Replicated = "\0";
     private const string Mounted = "\uFFFF";
 
+    // Starts a key that only a replicated directory has. The directory's name and the --exclude patterns follow, each
+    // with a terminator, so that a reader can ignore the part that is still being added.
+    private const string Filter = "?";
+    private const char Terminator = '\0';
+
     private const string Database = "--database";
     private const string Files = "--files";
     private const string Data = "--data";
 
     private readonly (string Option, string Path)[] _paths;
+    private readonly ProgramOptions _options;
     private readonly Func<int, string?> _findShared;
     private readonly Func<string, bool> _isMountPoint;
 
@@ -46,7 +53,7 @@ internal sealed class PathClaims : IDisposable
     /// <exception cref="IOException">A path conflicts with one of another node.</exception>
     internal PathClaims(ProgramOptions options, Func<int, string?> findShared, Func<string, bool>? isMountPoint = null)
     {
-        (_findShared, _isMountPoint) = (findShared, isMountPoint ?? IsMountPoint);
+        (_options, _findShared, _isMountPoint) = (options, findShared, isMountPoint ?? IsMountPoint);
         _paths =
         [
             .. options.Roots.Select(static root => (Files, root.Path)),
@@ -57,6 +64,42 @@ internal sealed class PathClaims : IDisposable
     }
 
     public void Dispose() => ReleaseAllExcept([]);
+
+    /// <summary>Checks the data directory of a node that has no application, and therefore claims nothing.</summary>
+    /// <remarks>
+    /// The replicating node can't make this check, because it can't distinguish a data directory from uploaded files.
+    /// </remarks>
+    /// <exception cref="IOException">A running node would replicate the directory.</exception>
+    internal static void ThrowIfReplicated(string home)
+    {
+        if (SupervisorCommand.UnsupportedReason is not null)
+        {
+            return;
+        }
+
+        string path = PhysicalPath.Resolve(home);
+        for (string? directory = path; directory is not null; directory = Path.GetDirectoryName(directory))
+        {
+            int opened = OpenPath(directory, FileCalls.DirectoryOnly);
+            using LockTrie? trie = opened < 0 ? null : new LockTrie(opened);
+            if (
+                trie?.Find(Filter)?[Filter.Length..].Split(Terminator) is [var name, .. var patterns, _]
+                && !ExcludePatterns
+                    .Parse(patterns)
+                    .IsExcludedInTree(
+                        Encoding.UTF8.GetBytes(Path.Join(name, path[directory.Length..], DirectoryIdentity.Path)),
+                        isDirectory: false
+                    )
+            )
+            {
+                throw new IOException(
+                    $"The {Data} path {path} is in {directory}, which another Graft node replicates. This node's data "
+                        + $"and credentials would be copied to that cluster. Pass another path to {Data}, or restart "
+                        + "the other node with --exclude for this one."
+                );
+            }
+        }
+    }
 
     /// <summary>Extends the claims to directories that are new, and releases those that were replaced.</summary>
     /// <exception cref="IOException">A path conflicts with one of another node. The earlier claims remain.</exception>
@@ -77,6 +120,10 @@ internal sealed class PathClaims : IDisposable
                         if (!earlier.Contains(inode))
                         {
                             Claim(_tries[inode], directory, key, option, path);
+                            if (option is Files && directory == path)
+                            {
+                                _tries[inode].Add(FilterOf(path));
+                            }
                         }
                     }
                 }
@@ -145,6 +192,12 @@ internal sealed class PathClaims : IDisposable
                 $"Could not open {path}: {Linux.Describe(Linux.Error)}. On a network file system, Graft locks that "
                     + "file so that two nodes can't use the same database. Allow access, or use a local disk."
             );
+    }
+
+    private string FilterOf(string path)
+    {
+        string name = _options.Roots.First(root => root.Path == path).Name;
+        return Filter + string.Join(Terminator, _options.Excludes.Prepend(name)) + Terminator;
     }
 
     private IEnumerable<(string Directory, string Key)> ListKeys(string option, string path)

@@ -49,6 +49,26 @@ public sealed class SharedPathTests : IDisposable
     }
 
     [Fact]
+    public async Task A_node_of_graft_start_creates_no_data_directory_in_a_replicated_directory()
+    {
+        Prerequisite.RequireLinuxX64();
+        await using ProgramNode first = await StartNodeAsync("first", "--files", PathOf("site"));
+        ServerOptions server = NodeStart.NewServer(PathOf("site/node"), new NodeAddress("127.0.0.1", 0));
+        server.Found = true;
+
+        IOException refusal = await Assert.ThrowsAsync<IOException>(async () =>
+        {
+            await using NodeHost second = await NodeHost.StartAsync(
+                new NodeStart(server, Program: null),
+                TestContext.Current.CancellationToken
+            );
+        });
+
+        Assert.Contains($"is in {PathOf("site")}, which another", refusal.Message, StringComparison.Ordinal);
+        Assert.Empty(Directory.GetFileSystemEntries(PathOf("site")));
+    }
+
+    [Fact]
     public async Task A_node_on_a_data_directory_in_use_is_refused_before_it_kills_the_application()
     {
         Prerequisite.RequireLinuxX64();

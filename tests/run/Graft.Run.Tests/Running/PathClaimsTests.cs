@@ -109,6 +109,36 @@ public sealed class PathClaimsTests : IDisposable
         using PathClaims neighbor = Claim("--files site/media", mount: "site");
     }
 
+    [Theory]
+    [InlineData("site", "", true)]
+    [InlineData("site/a/node", "", true)]
+    [InlineData("link/node", "", true)]
+    [InlineData("site/a/node", " --exclude *.log --exclude /node", true)]
+    [InlineData("site/a/node", " --exclude *.log --exclude node/", false)]
+    [InlineData("site/a/node", " --exclude a/node/**", false)]
+    [InlineData("site/é/node", " --exclude files/é", false)]
+    [InlineData("site-node", "", false)]
+    [InlineData(".", "", false)]
+    public void A_node_without_an_application_is_refused_only_while_its_data_would_be_replicated(
+        string data,
+        string excludes,
+        bool isRefused
+    )
+    {
+        using (PathClaims running = Claim("--files site" + excludes))
+        {
+            Directory.CreateDirectory(PathOf("site"));
+            Directory.CreateSymbolicLink(PathOf("link"), "site");
+            running.Renew();
+
+            Exception? refusal = Record.Exception(() => PathClaims.ThrowIfReplicated(PathOf(data)));
+
+            Assert.Equal(isRefused ? typeof(IOException) : null, refusal?.GetType());
+        }
+
+        PathClaims.ThrowIfReplicated(PathOf(data));
+    }
+
     [Fact]
     public void Renewing_releases_a_replaced_directory_and_checks_its_replacement()
     {
@@ -199,12 +229,13 @@ public sealed class PathClaimsTests : IDisposable
         ILookup<string, string> paths = arguments
             .Split(' ')
             .Chunk(2)
-            .ToLookup(static pair => pair[0], pair => PathOf(pair[1]));
+            .ToLookup(static pair => pair[0], pair => pair[0] == "--exclude" ? pair[1] : PathOf(pair[1]));
         var options = new ProgramOptions
         {
             Command = ["site"],
             Databases = [.. paths["--database"].Select(static path => new ProgramDatabase("db", path))],
             Roots = [.. paths["--files"].Select(static path => new ProgramRoot("files", path))],
+            Excludes = [.. paths["--exclude"]],
             Machines = [],
             Supervisor = [],
             Home = paths["--data"].FirstOrDefault(_folder + "-data"),
