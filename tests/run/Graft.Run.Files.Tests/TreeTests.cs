@@ -424,9 +424,12 @@ public sealed class TreeTests : IAsyncDisposable
             await _log.WriteAsync(truncated, Token);
         }
 
-        (int count, long bytes) = (Tree.EntryCount, Tree.TotalBytes);
+        (int count, long bytes, long stored) = (Tree.EntryCount, Tree.TotalBytes, Tree.StoredBytes);
         await ReopenAsync();
-        Assert.Equal((count, bytes, true), (Tree.EntryCount, Tree.TotalBytes, Tree.IsRestoring));
+        Assert.Equal(
+            (count, bytes, stored, true),
+            (Tree.EntryCount, Tree.TotalBytes, Tree.StoredBytes, Tree.IsRestoring)
+        );
     }
 
     [Fact]

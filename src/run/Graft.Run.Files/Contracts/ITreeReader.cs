@@ -23,6 +23,9 @@ internal interface ITreeReader
     /// <summary>The total size of all entries in bytes, including the trash.</summary>
     long TotalBytes { get; }
 
+    /// <summary>The sum of <see cref="TreeEntry.StoredBytes"/>, including the trash.</summary>
+    long StoredBytes { get; }
+
     /// <summary>The size of <see cref="TreePath.Trash"/>.</summary>
     TreeSize TrashSize { get; }
 

@@ -22,6 +22,9 @@ internal readonly record struct TreeEntry(
     /// <summary>Whether this is a root without which the application has run since the last import.</summary>
     internal bool IsDropped { get; init; }
 
+    /// <summary>The space that the contents take in the store: whole blocks or pages, without holes.</summary>
+    internal long StoredBytes { get; init; }
+
     /// <summary>The number of bits of a version that hold the operation's position in its command.</summary>
     internal const int PositionBits = 16;
 

@@ -17,7 +17,7 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
     private readonly TreeBatch _batch = run.NewBatch();
     private readonly TreeBatch _trial = run.NewBatch();
 
-    // The number of bytes that have been added to each of those uploads.
+    // The size of the blocks that have been added to each of those uploads.
     private Dictionary<ulong, long> _uploadBytes = [];
 
     // The path of each operation in the batch, for messages.
@@ -25,14 +25,14 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
     private bool _changesTree;
     private long _bytesInFlight;
 
-    // The number of bytes of file contents in the batch.
+    // The size of the blocks in the batch.
     private long _batchBytes;
     private long _storedBytes;
 
     /// <summary>The number of bytes of file contents that have been added.</summary>
     internal long StagedBytes { get; private set; }
 
-    /// <summary>The number of bytes that the cluster has accepted for unpublished uploads. Thread-safe.</summary>
+    /// <summary>The size of the blocks that the cluster has accepted for unpublished uploads. Thread-safe.</summary>
     internal long StoredBytes => Volatile.Read(ref _storedBytes);
 
     /// <summary>Whether blocks wait in memory, so that a paused application doesn't wait for the network.</summary>
@@ -65,8 +65,9 @@ internal sealed class BatchSender(PageRun run, TimeProvider time)
             }
 
             _paths.Add(path);
-            _batchBytes += length;
-            _uploadBytes[upload] = _uploadBytes.GetValueOrDefault(upload) + length;
+            long stored = BlockHeap.CountBlocks(length) * TreeBatch.BlockBytes;
+            _batchBytes += stored;
+            _uploadBytes[upload] = _uploadBytes.GetValueOrDefault(upload) + stored;
             (offset, bytes) = (offset + length, bytes[length..]);
         }
     }

@@ -340,11 +340,11 @@ internal sealed class SyncRound
     private long FindExcessBytes()
     {
         ITreeReader tree = _context.Tree;
-        long excess = tree.TotalBytes + Unpublished.MeasureGrowth() - _context.Limits.BytesMax;
+        long excess = tree.StoredBytes + Unpublished.MeasureGrowth() - _context.Limits.BytesMax;
 
-        // The limit counts whole blocks.
-        long padding = (long)(tree.EntryCount + _reader.Draft.Additions) * TreeBatch.BlockBytes;
-        return Math.Max(excess, Math.Min(excess + padding, tree.TrashSize.Bytes));
+        // The estimate omits the targets of links, and can be a block short for each file.
+        long padding = (long)_reader.Draft.Additions * TreeBatch.BlockBytes;
+        return Math.Max(excess, Math.Min(excess + padding, tree.TrashSize.StoredBytes));
     }
 
     private void Record(DraftNode node)

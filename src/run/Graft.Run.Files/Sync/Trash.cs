@@ -96,7 +96,7 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
             && now >= newest.Time
             && now < newest.End
             && size.Entries < policy.ExtraEntries / Parts
-            && size.Bytes < policy.ExtraBytes / Parts
+            && size.StoredBytes < policy.ExtraBytes / Parts
             && Array.TrueForAll(vanished, path => TrashMoves.IsFree(tree, newest, path))
                 ? newest
                 : CreateFolder(now);
@@ -139,10 +139,10 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
             TreePath[] oldest = SelectOldest(
                 (freed, next) =>
                     freed.Entries < entries
-                    || freed.Bytes < bytes
+                    || freed.StoredBytes < bytes
                     || (
                         (freed + next).Entries <= Math.Max(0, entries) + (policy.ExtraEntries / Parts)
-                        && (freed + next).Bytes <= Math.Max(0, bytes) + (policy.ExtraBytes / Parts)
+                        && (freed + next).StoredBytes <= Math.Max(0, bytes) + (policy.ExtraBytes / Parts)
                     )
             );
             isDone = await TryExpireEarlyAsync(oldest, "the trash has reached its size limit");
@@ -170,20 +170,20 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     /// </remarks>
     internal async ValueTask KeepHeadroomAsync()
     {
-        (long stored, long capacity) = tree.TrashSize.Bytes > 0 ? policy.FindUsage() : default;
-        if (capacity > 0 && stored > capacity / 2 && stored - tree.TrashSize.Bytes <= capacity)
+        (long stored, long capacity) = tree.TrashSize.StoredBytes > 0 ? policy.FindUsage() : default;
+        if (capacity > 0 && stored > capacity / 2 && stored - tree.TrashSize.StoredBytes <= capacity)
         {
-            // The peak is a sum of lengths, so it omits uploads and the unused parts of blocks.
-            long peak = _peaks.Read().Bytes + Math.Max(0, stored - tree.TotalBytes);
+            // The peak omits uploads.
+            long peak = _peaks.Read().Bytes + Math.Max(0, stored - tree.StoredBytes);
             long excess = stored - Math.Min((peak + capacity) / 2, capacity - (capacity / Parts));
             if (excess <= 0 || time.GetTimestamp() < Volatile.Read(ref _countAt))
             {
                 return;
             }
 
-            if (stored - tree.TrashSize.Bytes + CountUnstagedBytes() <= capacity)
+            if (stored - tree.TrashSize.StoredBytes + CountUnstagedBytes() <= capacity)
             {
-                await TryExpireEarlyAsync(SelectOldest((freed, _) => freed.Bytes < excess), SpaceReason);
+                await TryExpireEarlyAsync(SelectOldest((freed, _) => freed.StoredBytes < excess), SpaceReason);
             }
             else
             {
@@ -197,11 +197,11 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     /// <returns>False if nothing was deleted.</returns>
     internal async ValueTask<bool> FreeForCommandAsync(SpaceShortage shortage) =>
         shortage.Bytes > 0
-        && shortage.Bytes <= tree.TrashSize.Bytes
+        && shortage.Bytes <= tree.TrashSize.StoredBytes
         && (
             // A transaction knows its final size, and doesn't wait for the files that changed after it began.
             shortage.BatchBytes == 0
-            || shortage.Bytes + CountUnstagedBytes() - shortage.BatchBytes <= tree.TrashSize.Bytes
+            || shortage.Bytes + CountUnstagedBytes() - shortage.BatchBytes <= tree.TrashSize.StoredBytes
         )
         && await FreeSpaceAsync(shortage.Bytes);
 
@@ -209,7 +209,7 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     /// <returns>False if nothing was deleted, for example because the whole trash wouldn't be enough.</returns>
     internal ValueTask<bool> FreeSpaceAsync(long bytes) =>
         TryExpireEarlyAsync(
-            bytes <= tree.TrashSize.Bytes ? SelectOldest((freed, _) => freed.Bytes < bytes) : [],
+            bytes <= tree.TrashSize.StoredBytes ? SelectOldest((freed, _) => freed.StoredBytes < bytes) : [],
             SpaceReason
         );
 
@@ -318,7 +318,7 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
     {
         (long entries, long bytes) = (
             tree.TrashSize.Entries - policy.ExtraEntries,
-            tree.TrashSize.Bytes - policy.ExtraBytes
+            tree.TrashSize.StoredBytes - policy.ExtraBytes
         );
         (long Entries, long Bytes) peak = entries > 0 || bytes > 0 ? _peaks.Read() : default;
         return (entries - peak.Entries, bytes - peak.Bytes);

@@ -6,7 +6,7 @@ namespace Graft.Run.Files;
 /// <remarks>
 /// The size is in the tree, because the next leader would otherwise expire a large deletion at once. Each 24th of the
 /// period has an empty directory, whose name is the end of that interval in Unix time. Its owner is the number of
-/// entries, and its modification time is the number of bytes.
+/// entries, and its modification time is the number of stored bytes.
 /// </remarks>
 internal sealed class TrashPeaks(ITreeReader tree, TimeProvider time, TimeSpan retention)
 {
@@ -40,7 +40,7 @@ internal sealed class TrashPeaks(ITreeReader tree, TimeProvider time, TimeSpan r
         (Math.Max(size.Entries, recorded.User), Math.Max(size.Bytes, recorded.ModifiedNs));
 
     private (long Entries, long Bytes) MeasureRoots() =>
-        (tree.EntryCount - tree.TrashSize.Entries, tree.TotalBytes - tree.TrashSize.Bytes);
+        (tree.EntryCount - tree.TrashSize.Entries, tree.StoredBytes - tree.TrashSize.StoredBytes);
 
     private bool HasExpired(byte[] name) =>
         !long.TryParse(name, CultureInfo.InvariantCulture, out long end) || Now - end >= retention.TotalSeconds;

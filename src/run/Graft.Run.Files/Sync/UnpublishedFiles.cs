@@ -1,3 +1,5 @@
+using System.IO.Hashing;
+
 namespace Graft.Run.Files;
 
 /// <summary>Finds the changed files that the next publication must contain. Thread-safe.</summary>
@@ -5,13 +7,21 @@ namespace Graft.Run.Files;
 internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracker, EntryInodes inodes)
 {
     private const int Block = TreeBatch.BlockBytes;
-    private const int Slices = 64;
+
+    // The number of blocks that an estimate compares, because commits would have to wait for a full comparison. The
+    // standard error is at most 1/128 of the files' length. Up to 16 MiB, every block is compared.
+    private const int Samples = 4096;
 
     /// <summary>Estimates the size of the files' data that their replicated versions lack.</summary>
     /// <remarks>
     /// Deleted, truncated and overwritten data isn't subtracted, because it is freed only after all changes are staged.
     /// </remarks>
-    internal long MeasureGrowth() => List().Sum(MeasureGrowth);
+    internal long MeasureGrowth()
+    {
+        UnpublishedFile[] files = [.. List()];
+        long share = Math.Max(1, files.Sum(static file => file.CommonSize) / Samples);
+        return files.Sum(file => MeasureGrowth(file, samples: 1 + (file.CommonSize / share)));
+    }
 
     /// <summary>Lists the files whose size or modification time differs from the replicated version.</summary>
     internal IEnumerable<UnpublishedFile> List()
@@ -46,12 +56,14 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
     }
 
     // Holes aren't sent or stored.
-    private long MeasureGrowth(UnpublishedFile file)
+    private long MeasureGrowth(UnpublishedFile file, long samples)
     {
         try
         {
             using ILocalFile? opened = context.Local.Open(file.Path, isWritable: false);
-            return opened is null ? 0 : opened.CountData(file.OldSize, file.Size) + EstimateOverwritten(file, opened);
+            return opened is null
+                ? 0
+                : RoundUp(opened.CountData(file.OldSize, file.Size)) + EstimateOverwritten(file, opened, samples);
         }
         catch (IOException)
         {
@@ -59,28 +71,33 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
         }
     }
 
-    // Only the blocks that differ are sent, even for a new inode, and a full comparison would take too long. A slice
-    // counts only if both of its ends differ, because an overestimate keeps the trash from giving way to a valid write.
-    private long EstimateOverwritten(UnpublishedFile file, ILocalFile opened)
+    // Only the blocks that differ are sent, even for a new inode. One block represents each slice of the data, and its
+    // position varies, so that a regular pattern of changes is neither always found nor always missed.
+    private long EstimateOverwritten(UnpublishedFile file, ILocalFile opened, long samples)
     {
-        long size = Math.Min(file.Size, file.OldSize);
+        long size = file.CommonSize;
         using ITreeContent? old = size == 0 ? null : context.Tree.Open(FindOrigin(file.Path, opened.Stat()));
         if (old is not { Entry.Kind: TreeEntryKind.File })
         {
             return 0;
         }
 
-        long bytes = 0;
-        long slice = BlockHeap.CountBlocks((size + Slices - 1) / Slices) * Block;
-        for (long from = 0; from < size; from += slice)
+        (long bytes, long from, long hole) = (0, 0, 0);
+        long slice = RoundUp(1 + ((opened.CountData(0, size) - 1) / samples));
+        while (from < size && (from = opened.FindData(from)) < size)
         {
-            long to = Math.Min(size, from + slice);
-            bool isChanged = Differs(opened, old, from, size) && Differs(opened, old, (to - 1) / Block * Block, size);
-            bytes += isChanged ? opened.CountData(from, to) : 0;
+            hole = from < hole ? hole : Math.Clamp(opened.FindHole(from), from + 1, size);
+            long first = from / Block * Block;
+            long to = RoundUp(Math.Clamp(first + slice, from + 1, hole));
+            ulong hash = XxHash3.HashToUInt64(file.Path.Bytes.Span, seed: first);
+            long sample = first + ((long)(hash % (ulong)(to - first)) / Block * Block);
+            (bytes, from) = (bytes + (Differs(opened, old, sample, size) ? to - first : 0), to);
         }
 
         return bytes;
     }
+
+    private static long RoundUp(long bytes) => BlockHeap.CountBlocks(bytes) * Block;
 
     private static bool Differs(ILocalFile file, ITreeContent old, long offset, long size)
     {
@@ -128,4 +145,8 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
 /// <param name="Path">The file's path.</param>
 /// <param name="Size">The file's present size.</param>
 /// <param name="OldSize">The size of the replicated version, or 0.</param>
-internal readonly record struct UnpublishedFile(TreePath Path, long Size, long OldSize);
+internal readonly record struct UnpublishedFile(TreePath Path, long Size, long OldSize)
+{
+    /// <summary>The length of the part that both versions have.</summary>
+    internal long CommonSize => Math.Min(Size, OldSize);
+}

@@ -323,6 +323,7 @@ internal sealed class TreeState
             CompleteSince = completeSince,
             EntryCount = entries.Length,
             FileBytes = entries.Sum(static node => node.Size),
+            BlockBytes = entries.Sum(static node => node.StoredBytes),
         };
         foreach (TreeNode database in entries.Where(static node => node.Kind == TreeEntryKind.Database))
         {

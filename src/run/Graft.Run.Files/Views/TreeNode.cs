@@ -34,7 +34,14 @@ internal sealed record TreeNode(int Id, TreeEntryKind Kind)
     internal int StoreFile { get; init; }
 
     /// <summary>The stored blocks of a file or link.</summary>
-    internal Extent[] Extents { get; init; } = [];
+    internal Extent[] Extents
+    {
+        get;
+        init => (field, StoredBytes) = (value, value.Sum(static extent => (long)extent.Count) * TreeBatch.BlockBytes);
+    } = [];
+
+    /// <summary>The size of <see cref="Extents"/>.</summary>
+    internal long StoredBytes { get; private init; }
 
     /// <summary>How this version of a file differs from earlier ones. Not stored.</summary>
     internal FilePatch? Patch { get; init; }

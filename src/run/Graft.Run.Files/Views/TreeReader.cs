@@ -15,6 +15,8 @@ internal abstract class TreeReader : ITreeReader
 
     public long TotalBytes => View.TotalBytes;
 
+    public long StoredBytes => View.StoredBytes;
+
     public TreeSize TrashSize => View.TrashSize;
 
     public DateTimeOffset? OldestDeletion =>

@@ -36,6 +36,9 @@ internal sealed record TreeView
     /// <summary>The total size of the files and links.</summary>
     internal long FileBytes { get; init; }
 
+    /// <summary>The size of the stored blocks of the files and links.</summary>
+    internal long BlockBytes { get; init; }
+
     /// <inheritdoc cref="ITreeReader.TrashSize"/>
     internal TreeSize TrashSize { get; init; }
 
@@ -52,6 +55,9 @@ internal sealed record TreeView
 
     /// <inheritdoc cref="ITreeReader.TotalBytes"/>
     internal long TotalBytes => FileBytes + DatabaseBytes;
+
+    /// <inheritdoc cref="ITreeReader.StoredBytes"/>
+    internal long StoredBytes => BlockBytes + DatabaseBytes;
 
     internal TreeNode this[int id] => Nodes[id]!;
 
@@ -80,18 +86,15 @@ internal sealed record TreeView
         return node;
     }
 
-    internal TreeEntry EntryOf(TreeNode node) =>
-        new(
-            node.Id,
-            node.Kind,
-            node.Attributes,
-            node.Kind == TreeEntryKind.Database ? Files.GetValueOrDefault(node.StoreFile)?.Bytes ?? 0 : node.Size,
-            node.Version,
-            node.IsIncomplete
-        )
+    internal TreeEntry EntryOf(TreeNode node)
+    {
+        long? pages = node.Kind == TreeEntryKind.Database ? Files.GetValueOrDefault(node.StoreFile)?.Bytes ?? 0 : null;
+        return new(node.Id, node.Kind, node.Attributes, pages ?? node.Size, node.Version, node.IsIncomplete)
         {
             IsDropped = node.IsDropped,
+            StoredBytes = pages ?? node.StoredBytes,
         };
+    }
 
     internal TreePath PathOf(TreeNode node)
     {
@@ -235,6 +238,7 @@ internal sealed record TreeView
             Nodes = nodes.SetItem(id, node),
             EntryCount = EntryCount + (node is null ? 0 : 1) - (old is null ? 0 : 1),
             FileBytes = FileBytes + (node?.Size ?? 0) - (old?.Size ?? 0),
+            BlockBytes = BlockBytes + (node?.StoredBytes ?? 0) - (old?.StoredBytes ?? 0),
         };
     }
 }

@@ -55,7 +55,7 @@ public sealed partial class DirectorySyncTests
         TrashPolicy policy = limitsBytes
             ? _context.Trash with
             {
-                ExtraBytes = extra,
+                ExtraBytes = extra * TreeBatch.BlockBytes,
             }
             : _context.Trash with
             {
@@ -121,9 +121,9 @@ public sealed partial class DirectorySyncTests
 
     [Theory]
     // The leader notices the freed space only after two more rejections.
-    [InlineData(150, 3, 8)]
+    [InlineData(3 * Unit / 2, 3, 8)]
     // Even an empty trash wouldn't be enough, or the size of the data isn't the cause.
-    [InlineData(1001, int.MaxValue, 10)]
+    [InlineData((10 * Unit) + 1, int.MaxValue, 10)]
     [InlineData(0, int.MaxValue, 10)]
     // Freeing space has no effect, so the pauses grow: 5, 10, 20 and 40 seconds.
     [InlineData(1, int.MaxValue, 6)]
@@ -133,9 +133,7 @@ public sealed partial class DirectorySyncTests
         int kept
     )
     {
-        ModelInode[] files = [.. Enumerable.Range(0, 10).Select(n => Write(_files.Root, new byte[100], $"{n}"))];
-        await CommitAsync();
-        await DeleteSlowlyAsync(files);
+        await FillTrashAsync();
         long start = _clock.GetTimestamp();
         _log.Applying = command =>
         {
@@ -307,6 +305,59 @@ public sealed partial class DirectorySyncTests
         byte[] Repeat(int value) => [.. Enumerable.Repeat((byte)value, units * Unit)];
     }
 
+    [Theory]
+    // Every block of the first file is compared, but only samples of the second.
+    [InlineData(256, 8, 0)]
+    [InlineData(4800, 120, 15)]
+    public async Task Scattered_overwrites_expire_the_trash_only_if_they_then_fit(int blocks, int stride, int error)
+    {
+        const int Block = TreeBatch.BlockBytes;
+        byte[] data = new byte[blocks * Block];
+        data.AsSpan().Fill(1);
+        ModelInode image = Write(_files.Root, [.. data], "image");
+        ModelInode deleted = WriteUnits(_files.Root, 20, "deleted");
+        await CommitAsync();
+        await DeleteSlowlyAsync(deleted);
+        for (int block = 1; block < blocks; block += stride)
+        {
+            data[block * Block] = 2;
+        }
+
+        _files.Write(image, data);
+
+        long spare = (20 * Unit) - (blocks / stride * Block);
+        Assert.False(await _run.FreeSpace!(new SpaceShortage(spare + ((error + 1) * Block), 100)));
+        Assert.True(await _run.FreeSpace!(new SpaceShortage(spare - (error * Block), 100)));
+    }
+
+    [Theory]
+    [InlineData(3, 0)]
+    [InlineData(4, 2)]
+    public async Task A_deleted_file_frees_its_stored_blocks_instead_of_its_length(int blocks, int kept)
+    {
+        ModelInode[] files = [Write(_files.Root, [1, .. new byte[30 * Unit], 1], "sparse"), Write(_files.Root, [1])];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files);
+
+        await _run.FreeSpace!(new SpaceShortage(blocks * TreeBatch.BlockBytes, 0));
+
+        Assert.Equal(kept, ListTrash().Length);
+    }
+
+    [Theory]
+    [InlineData(36, true)]
+    [InlineData(37, false)]
+    public async Task Each_small_file_needs_a_whole_block_of_the_trash(int count, bool fits)
+    {
+        await FillTrashAsync();
+        for (int i = 0; i < count; i++)
+        {
+            Write(_files.Root, [1], $"new{i}");
+        }
+
+        Assert.Equal(fits, await _run.FreeSpace!(new SpaceShortage(Unit, 100)));
+    }
+
     [Fact]
     public async Task A_nearly_equal_replacement_does_not_keep_the_trash_from_giving_way()
     {
@@ -390,8 +441,8 @@ public sealed partial class DirectorySyncTests
     [Fact]
     public async Task The_trash_stays_while_the_roots_alone_exceed_the_capacity()
     {
-        await BeginRunWithCapacityAsync(99);
-        ModelInode[] files = [.. "ab".Select(name => Write(_files.Root, new byte[100], $"{name}"))];
+        await BeginRunWithCapacityAsync(Unit - 1);
+        ModelInode[] files = [.. "ab".Select(name => WriteUnits(_files.Root, 1, $"{name}"))];
         await CommitAsync();
         await DeleteSlowlyAsync(files[0]);
 
@@ -402,13 +453,13 @@ public sealed partial class DirectorySyncTests
 
     [Theory]
     [InlineData(0, "r/a r/b r/c")]
-    [InlineData(340, "r/a r/b r/c")]
-    [InlineData(320, "r/b r/c")]
-    [InlineData(200, "r/c")]
+    [InlineData(34 * Unit / 10, "r/a r/b r/c")]
+    [InlineData(32 * Unit / 10, "r/b r/c")]
+    [InlineData(2 * Unit, "r/c")]
     public async Task The_trash_leaves_a_tenth_of_the_capacity_free(long capacity, string expected)
     {
         await BeginRunWithCapacityAsync(capacity);
-        ModelInode[] files = [.. "abc".Select(name => Write(_files.Root, new byte[100], $"{name}"))];
+        ModelInode[] files = [.. "abc".Select(name => WriteUnits(_files.Root, 1, $"{name}"))];
         await CommitAsync();
         await DeleteSlowlyAsync(files);
 
@@ -420,17 +471,17 @@ public sealed partial class DirectorySyncTests
     [Fact]
     public async Task The_trash_gets_half_of_the_capacity_that_the_roots_leave()
     {
-        await BeginRunWithCapacityAsync(1100);
+        await BeginRunWithCapacityAsync(11 * Unit);
 
         for (int i = 0; i < 10; i++)
         {
-            ModelInode file = Write(_files.Root, new byte[100]);
+            ModelInode file = WriteUnits(_files.Root, 1, "file");
             await CommitAsync();
             await DeleteSlowlyAsync(file);
             await _sync.KeepHeadroomAsync();
         }
 
-        Assert.Equal(600, Tree.TrashSize.Bytes);
+        Assert.Equal(6 * Unit, Tree.TrashSize.Bytes);
     }
 
     [Fact]
@@ -538,7 +589,7 @@ public sealed partial class DirectorySyncTests
         await BeginRunAsync(
             _context with
             {
-                Trash = _context.Trash with { FindUsage = () => (Tree.TotalBytes + _stagedBytes, capacity) },
+                Trash = _context.Trash with { FindUsage = () => (Tree.StoredBytes + _stagedBytes, capacity) },
             }
         );
 
