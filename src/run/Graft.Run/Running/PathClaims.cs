@@ -65,19 +65,20 @@ internal sealed class PathClaims : IDisposable
 
     public void Dispose() => ReleaseAllExcept([]);
 
-    /// <summary>Checks the data directory of a node that has no application, and therefore claims nothing.</summary>
+    /// <summary>Checks the new data directory of a node that has no application, and claims nothing.</summary>
     /// <remarks>
     /// The replicating node can't make this check, because it can't distinguish a data directory from uploaded files.
+    /// An existing node isn't checked, because any local user could forge a claim and keep it from restarting.
     /// </remarks>
     /// <exception cref="IOException">A running node would replicate the directory.</exception>
     internal static void ThrowIfReplicated(string home)
     {
-        if (SupervisorCommand.UnsupportedReason is not null)
+        if (SupervisorCommand.UnsupportedReason is not null || File.Exists(Path.Join(home, DirectoryIdentity.Path)))
         {
             return;
         }
 
-        string path = PhysicalPath.Resolve(home);
+        string path = PhysicalPath.Resolve(Path.GetFullPath(home));
         for (string? directory = path; directory is not null; directory = Path.GetDirectoryName(directory))
         {
             int opened = OpenPath(directory, FileCalls.DirectoryOnly);

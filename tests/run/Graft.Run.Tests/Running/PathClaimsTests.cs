@@ -140,6 +140,18 @@ public sealed class PathClaimsTests : IDisposable
     }
 
     [Fact]
+    public void A_claim_does_not_keep_an_existing_node_without_an_application_from_restarting()
+    {
+        Directory.CreateDirectory(PathOf("site/node"));
+        using PathClaims running = Claim("--files site");
+        Assert.Throws<IOException>(() => PathClaims.ThrowIfReplicated(PathOf("site/node")));
+
+        File.WriteAllBytes(PathOf("site/node/identity"), []);
+
+        Assert.Null(Record.Exception(() => PathClaims.ThrowIfReplicated(PathOf("site/node"))));
+    }
+
+    [Fact]
     public void Renewing_releases_a_replaced_directory_and_checks_its_replacement()
     {
         Directory.CreateDirectory(PathOf("site"));
