@@ -63,7 +63,7 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
             using ILocalFile? opened = context.Local.Open(file.Path, isWritable: false);
             return opened is null
                 ? 0
-                : RoundUp(opened.CountData(file.OldSize, file.Size)) + EstimateOverwritten(file, opened, samples);
+                : RoundUp(opened.CountData(file.CommonSize, file.Size)) + EstimateOverwritten(file, opened, samples);
         }
         catch (IOException)
         {
@@ -147,6 +147,6 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
 /// <param name="OldSize">The size of the replicated version, or 0.</param>
 internal readonly record struct UnpublishedFile(TreePath Path, long Size, long OldSize)
 {
-    /// <summary>The length of the part that both versions have.</summary>
-    internal long CommonSize => Math.Min(Size, OldSize);
+    /// <summary>The length of the part that both versions have, without a block that has been extended.</summary>
+    internal long CommonSize => Size > OldSize ? OldSize / TreeBatch.BlockBytes * TreeBatch.BlockBytes : Size;
 }

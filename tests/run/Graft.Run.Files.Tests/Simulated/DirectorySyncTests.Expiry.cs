@@ -359,6 +359,16 @@ public sealed partial class DirectorySyncTests
     }
 
     [Fact]
+    public async Task A_small_file_that_is_rewritten_and_grows_needs_one_block()
+    {
+        ModelInode[] files = [.. Enumerable.Range(0, 36).Select(n => Write(_files.Root, [1], $"small{n}"))];
+        await FillTrashAsync();
+        Array.ForEach(files, file => _files.Write(file, [2, 2]));
+
+        Assert.True(await _run.FreeSpace!(new SpaceShortage(Unit, 100)));
+    }
+
+    [Fact]
     public async Task A_nearly_equal_replacement_does_not_keep_the_trash_from_giving_way()
     {
         ModelInode image = WriteUnits(_files.Root, 64, "image");
