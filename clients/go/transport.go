@@ -94,24 +94,10 @@ func (t *transport) watch(ctx context.Context) (stop func()) {
 	if t.ctx = ctx; ctx.Done() == nil {
 		return func() {}
 	}
-	// Whichever side comes first decides. A closed socket is never used again.
-	turn, stopped := make(chan struct{}, 1), make(chan struct{})
-	go func() {
-		select {
-		case <-stopped:
-		case <-ctx.Done():
-			select {
-			case turn <- struct{}{}:
-				t.close()
-			default:
-			}
-		}
-	}()
+	stopWatching := afterFunc(ctx, t.close)
 	return func() {
-		select {
-		case turn <- struct{}{}:
-			close(stopped)
-		default:
+		// A socket that is being closed is never used again.
+		if !stopWatching() {
 			t.willClose = true
 		}
 	}
