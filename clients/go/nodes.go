@@ -151,7 +151,11 @@ var refusals = map[int]ErrNo{400: ErrError, 401: ErrAuth, 403: ErrAuth, 413: Err
 func (n *nodes) classifyStatus(e *statusError, failure *nodeError) {
 	var fields struct{ Code, Message, Error string }
 	_ = json.Unmarshal(e.body, &fields)
-	if failure.message = fields.Message + fields.Error; failure.message == "" {
+	// A node can send the same text in both fields.
+	if failure.message = fields.Message; failure.message == "" {
+		failure.message = fields.Error
+	}
+	if failure.message == "" {
 		failure.message = fmt.Sprintf("%v: %.200s", e, strings.TrimSpace(string(e.body)))
 	}
 	if e.StatusCode == http.StatusUnauthorized && e.isFromNode() && n.connector.authorization != "" {

@@ -57,7 +57,7 @@ def test_the_pages_example_builds_outside_the_checkout_and_runs_with_tls(tmp_pat
         assert "can't load ca" in attempt(token)
         shutil.copy(tmp_path / "ca.pem", project)
         assert attempt(token) == output
-        assert "token for the default database" in attempt("wrong")
+        assert " invalid username, password or token for the default database" in attempt("wrong")
 
 
 @pytest.mark.long
