@@ -156,6 +156,7 @@ prepare() {
       install_debian libsqlite3-dev
       cached "$1" unpack_debian golang-github-{jmoiron-sqlx,mattn-go-sqlite3,lib-pq,go-sql-driver-mysql}-dev
       ;;
+    pq) cached "$1" unpack_debian golang-github-lib-pq-dev ;;
     helm) cached helm-4.2.0 install_conda kubernetes-helm=4.2.0 ;;
     seaweedfs) cached seaweedfs-4.18 install_conda seaweedfs=4.18 ;;
     # Debian 12 has promtool in the prometheus package, and later releases package it separately. conda-forge lacks it.

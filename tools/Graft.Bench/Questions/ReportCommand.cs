@@ -38,7 +38,7 @@ internal static class ReportCommand
             Individual benchmarks have their own options (./bench NAME --help):
 
               cluster, http, transactions, locks, strangers, dotnet, idle  complete nodes
-              postgres, python                                             SQL against replicated PostgreSQL
+              postgres, python, go                                         SQL against replicated PostgreSQL
               bulk                                                         bulk work against PostgreSQL and SQLite
               replication                                                  effects against statement replication
               changes                                                      the delay and cost of row changes
