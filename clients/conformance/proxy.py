@@ -62,6 +62,7 @@ _ERROR_PAGES = {
     Fault.JSON_ERROR: _Response(408, b'{"code":"TIMEOUT","message":"upstream timeout"}'),
     Fault.FORBID_RESPONSE: _Response(403, b"<h1>Forbidden</h1>"),
 }
+_STOPPING = _Response(503, b"this node is stopping", [("X-Rqlite-Version", "v0"), ("X-Graft-Outcome", "rejected")])
 _HOP_BY_HOP = ("connection", "upgrade", "transfer-encoding", "content-length")
 
 # No session has this ID, and a node can't tell it from that of an expired one.
@@ -88,6 +89,8 @@ class Proxy(ThreadingHTTPServer):
         self.host = f"127.0.0.1:{self.server_port}"
         self.requests: list[frames.Request] = []
         self.is_down = False
+        self.is_stopping = False
+        """Refuses upgrades as a stopping node does. Such a node still accepts `POST` requests."""
         self.delayed: Callable[[], object] = lambda: None
         """Delivers the last request that was delayed, and waits for its response."""
         self.faults: list[_Injection] = []
@@ -154,6 +157,8 @@ class _Handler(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         if self.server.is_down:
             self.close_connection = True
+        elif self.server.is_stopping:
+            self._respond(_STOPPING)
         elif self.server.allows_upgrade and "Upgrade" in self.headers:
             self._upgrade()
         else:

@@ -1,4 +1,4 @@
-"""A cluster of three nodes, whose leader is killed or frozen."""
+"""Nodes that stop, and a cluster of three whose leader is killed or frozen."""
 
 import signal
 from contextlib import ExitStack
@@ -20,6 +20,15 @@ def test_reads_move_to_the_leader(cluster: Cluster, driver: Driver) -> None:
             client.execute("SELECT 1")
 
     assert proxies[-1].count("EXECUTE SELECT 1") >= 8
+
+
+def test_a_connection_leaves_a_stopping_node(node: Cluster, driver: Driver) -> None:
+    with Proxy(node.hosts[0]) as stopping:
+        stopping.is_stopping = True
+
+        rows = driver.connect([stopping.host, *node.hosts], None).execute("SELECT 1").rows
+
+    assert (rows, stopping.requests) == ([(1,)], [])
 
 
 @pytest.mark.parametrize("ending", ["SIGKILL", "SIGSTOP"])

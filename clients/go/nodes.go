@@ -95,8 +95,9 @@ func (n *nodes) connect(ctx context.Context) (err error) {
 		return err
 	}
 	err = n.transport.upgrade(ctx)
-	// After status 401, a POST would count as a second failed login.
-	if status, ok := err.(*statusError); !ok || (status.StatusCode == http.StatusUnauthorized && status.isFromNode()) {
+	// A node's own refusal stands. A POST would count as a second failed login, or begin a transaction on a node that
+	// is stopping.
+	if status, ok := err.(*statusError); !ok || (status.StatusCode != http.StatusUpgradeRequired && status.isFromNode()) {
 		return err
 	}
 	n.disconnect()

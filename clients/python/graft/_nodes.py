@@ -154,8 +154,9 @@ class Nodes:
         except NetworkError as error:
             raise self._no_response(error, may_have_run=False) from error
         except StatusError as error:
-            # A POST would count as a second failed login.
-            if error.reply.status == 401 and _NODE_HEADER in error.reply.headers:
+            # A node's own refusal stands. A POST would count as a second failed login, or begin a transaction on a
+            # node that is stopping.
+            if error.reply.status != 426 and _NODE_HEADER in error.reply.headers:
                 raise
         finally:
             if not transport.is_upgraded:
