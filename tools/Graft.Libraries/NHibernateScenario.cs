@@ -5,8 +5,10 @@ using NHibernate;
 using NHibernate.Cfg;
 using NHibernate.Dialect;
 using NHibernate.Driver;
+using NHibernate.Engine;
 using NHibernate.Mapping.ByCode;
 using NHibernate.Tool.hbm2ddl;
+using NHibernate.Type;
 
 namespace Graft.Libraries;
 
@@ -27,7 +29,7 @@ internal static class NHibernateScenario
         mapper.Class<Product>(product =>
         {
             product.Id(each => each.Id, id => id.Generator(Generators.Identity));
-            product.Property(each => each.Price);
+            product.Property(each => each.Price, price => price.Type<ExactDecimalType>());
         });
         configuration.AddMapping(mapper.CompileMappingForAllExplicitlyAddedEntities());
         new SchemaExport(configuration).Create(useStdOut: false, execute: true);
@@ -53,6 +55,11 @@ internal static class NHibernateScenario
         {
             scope.Complete();
         }
+    }
+
+    public sealed class ExactDecimalType : DecimalType
+    {
+        public override object Get(DbDataReader rs, int index, ISessionImplementor session) => rs.GetDecimal(index);
     }
 
     public sealed class GraftDriver : DriverBase
