@@ -158,15 +158,24 @@ internal sealed class ArchiveInput
             );
         }
 
-        if (!run.IsDatabaseSelected)
+        return main;
+    }
+
+    /// <summary>Lists a cluster's archived named databases, or none if the user selected a database.</summary>
+    internal async Task<List<string>> FindOmittedAsync(
+        Invocation run,
+        OpenArchive archive,
+        ClusterId cluster,
+        CancellationToken cancellation
+    )
+    {
+        if (run.IsDatabaseSelected || DatabaseId.Read(run) is not null)
         {
-            GroupLabels.ReportOmitted(
-                run,
-                (await databases.ListExistingAsync(cancellation)).ConvertAll(static each => each.Label)
-            );
+            return [];
         }
 
-        return main;
+        var databases = new ArchivedDatabases(archive, cluster);
+        return (await databases.ListExistingAsync(cancellation)).ConvertAll(static each => each.Label);
     }
 
     /// <summary>Finds the database for a command that needs the SQL of the archived writes.</summary>
@@ -191,6 +200,8 @@ internal sealed class ArchiveInput
                 }
             );
         }
+
+        GroupLabels.ReportOmitted(run, await FindOmittedAsync(run, archive, main.Cluster, cancellation));
 
         // An undo must not put the rows of a dropped database into its successor by accident.
         GroupSource source = await SelectDatabaseAsync(run, archive, main, time: null, cancellation);

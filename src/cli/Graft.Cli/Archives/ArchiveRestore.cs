@@ -62,6 +62,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
         });
 
     /// <summary>Restores to the file given by <c>--to</c> and prints the result.</summary>
+    /// <exception cref="FailureException">Among other causes, the file omits named databases. It is kept.</exception>
     internal async Task WriteAsync(Invocation run, CancellationToken cancellation)
     {
         string path = Path.TrimEndingDirectorySeparator(request.Destination!);
@@ -91,6 +92,16 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
             : $"{path}  {restored.Database.Summary}\ncontains {restored.Place}\n"
                 + metadata.Report.Describe(isPlan: false)
         );
+        if (restored.Omitted.Count > 0)
+        {
+            throw new FailureException(
+                new Failure(FailureCode.Incomplete, $"'{path}' contains only the default database")
+                {
+                    Facts = [$"it omits: {string.Join(", ", restored.Omitted)}"],
+                    Hints = ["add --all to restore every database, or --database NAME to restore one"],
+                }
+            );
+        }
     }
 
     /// <summary>Restores all databases to the directory given by <c>--to</c> and prints the result.</summary>
@@ -165,6 +176,7 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
         CancellationToken cancellation
     )
     {
+        List<string> omitted = [];
         GroupSource source = await ArchiveFailure.CatchAsync(archive, async () =>
         {
             GroupSource found = await FindClusterAsync(run, archive, target, cancellation);
@@ -180,6 +192,19 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
             else if (found.Group == GraftNode.DefaultGroup && selection?.Root is not null)
             {
                 throw Failure.Usage("--files requires the archive of a graft run application");
+            }
+
+            // Once the default database has tables, --all no longer treats the cluster as new, so refuse beforehand.
+            omitted = await input.FindOmittedAsync(run, archive, found.Cluster, cancellation);
+            if (selection is null && omitted.Count > 0)
+            {
+                throw new FailureException(
+                    new Failure(FailureCode.Usage, "the archive has several databases, but none is selected")
+                    {
+                        Facts = [$"besides default, it has: {string.Join(", ", omitted)}"],
+                        Hints = ["add --all to rebuild a cluster, or --database NAME to restore one database"],
+                    }
+                );
             }
 
             found = await input.SelectDatabaseAsync(run, archive, found, request.Point.Time, cancellation);
@@ -235,7 +260,10 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
             run.Warn("the archive ends before the requested time; any later writes are not included");
         }
 
-        return restored;
+        return restored with
+        {
+            Omitted = omitted,
+        };
     }
 
     private async Task<MetadataRestore> PlanMetadataAsync(

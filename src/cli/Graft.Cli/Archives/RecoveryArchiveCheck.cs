@@ -13,6 +13,9 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
     // The named databases of which the archive has more than the survivors.
     private List<(string Label, GroupHistory History)> Ahead { get; } = [];
 
+    // With named databases, a restore must select even the default one.
+    private bool HasNamedDatabases { get; init; }
+
     private string? Error { get; init; }
 
     /// <summary>Reads the archive. An unreadable archive is reported, but must never prevent the recovery.</summary>
@@ -56,7 +59,9 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
                     linked.Token
                 ),
             };
-            foreach ((string label, GroupSource source) in await catalog.ListExistingAsync(linked.Token))
+            List<(string Label, GroupSource Source)> named = await catalog.ListExistingAsync(linked.Token);
+            check = check with { HasNamedDatabases = named.Count > 0 };
+            foreach ((string label, GroupSource source) in named)
             {
                 try
                 {
@@ -98,7 +103,7 @@ internal sealed record RecoveryArchiveCheck(string Url, SurvivorState Survivor)
 
     /// <summary>Returns indented lines for the plan and the result.</summary>
     internal string Describe(string command) =>
-        (Newer is null ? "" : DescribeNewer(command, Newer, "", ""))
+        (Newer is null ? "" : DescribeNewer(command, Newer, "", HasNamedDatabases ? " --database default" : ""))
         + string.Concat(
             Ahead.Select(each =>
                 DescribeNewer(command, each.History, $" to {each.Label}", $" --database-id {each.History.Group.Value}")

@@ -33,6 +33,9 @@ internal sealed record RestoredDatabase(
     /// <summary>The name and size limit of a named database; null for others, and before it was opened.</summary>
     internal DatabaseState? State { get; init; }
 
+    /// <summary>The archive's named databases, if the user selected no database.</summary>
+    internal IReadOnlyList<string> Omitted { get; init; } = [];
+
     /// <summary>The epoch of <see cref="Last"/>.</summary>
     internal Epoch Epoch { get; init; }
 

@@ -226,15 +226,29 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
         }
 
         await InspectTargetAsync(connection, cancellation);
+        if (
+            request is { NewName: null, Origin: null }
+            && await GroupLabels.FindOmittedAsync(run, node: null, cancellation) is [_, ..] names
+        )
+        {
+            // The file may be a tenant's, whose rows the accounts of the default database must not see.
+            throw new FailureException(
+                new Failure(FailureCode.Usage, "the cluster has several databases, but none is selected")
+                {
+                    Facts =
+                    [
+                        $"besides default, it has: {string.Join(", ", names)}",
+                        "a plaintext file doesn't record which database it is from",
+                    ],
+                    Hints = ["add --database NAME to replace a database, or --as NAME to create one"],
+                }
+            );
+        }
+
         if (_source.Warnings.Count > 0)
         {
             ExtensionList? enabled = await ClusterExtensions.QueryAsync(run, connection, cancellation);
             RestoreFile.ThrowIfReordered(_source, enabled, extensions);
-        }
-
-        if (request.NewName is null)
-        {
-            await GroupLabels.ReportOmittedAsync(run, run.Seeds.Addresses[0], cancellation);
         }
 
         if (

@@ -135,7 +135,8 @@ internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archiv
                     Hints =
                     [
                         request.Kind == RestoreSource.Directory
-                            ? $"to replace it: graft restore {ShellWord.Of(items[^1].Path)}{run.Seeds.CommandSuffix}"
+                            ? $"to replace it: graft restore {ShellWord.Of(items[^1].Path)} --database default"
+                                + run.Seeds.CommandSuffix
                             : "to replace it, use --database default instead of --all",
                         .. settingsHints,
                     ],

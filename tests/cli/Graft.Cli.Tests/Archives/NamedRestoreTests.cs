@@ -187,6 +187,45 @@ public sealed class NamedRestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task A_restore_from_an_archive_does_not_succeed_without_the_named_databases()
+    {
+        string file = _scratch.PathOf("default.db");
+        await using (await StartAsync("lost", _archive))
+        {
+            await FillAsync("default", "root");
+            await CreateAsync("shop", "ann");
+            await ArchiveAsync("shop");
+        }
+
+        await using GraftServer server = await StartAsync("new", archive: null);
+
+        await ExpectTextAsync(FailureCode.Usage, "it has: shop", "restore", _archive, "--yes");
+        await ExpectTextAsync(FailureCode.Usage, "it has: shop", "restore", _archive, "--as", "shop");
+        await ExpectTextAsync(FailureCode.Incomplete, "omits: shop", "restore", _archive, "--to", file);
+        await RunAsync("restore", _archive, "--to", $"{file}2", "--database", "default");
+        await RunAsync("restore", _archive, "--all");
+
+        Assert.Equal(1, LocalDatabase.Check(file, library: null).Rows);
+        Assert.Equal(("root", "ann"), (await ReadAsync("default"), await ReadAsync("shop")));
+    }
+
+    [Fact]
+    public async Task A_plaintext_file_needs_a_target_if_the_cluster_has_named_databases()
+    {
+        string file = _scratch.PathOf("shop.db");
+        await using GraftServer server = await StartAsync("node", archive: null);
+        await CreateAsync("shop", "ann");
+        await RunAsync("backup", file, "--database", "shop");
+
+        await ExpectTextAsync(FailureCode.Usage, "it has: shop", "restore", file);
+        await ExpectTextAsync(FailureCode.Usage, "--database NAME", "restore", file, "--yes");
+
+        // This would need a confirmation if the database had a table.
+        await RunAsync("restore", file, "--database", "default");
+        Assert.Equal("ann", await ReadAsync("default"));
+    }
+
+    [Fact]
     public async Task A_backup_that_lacks_a_database_is_not_restored_as_a_complete_one()
     {
         string path = _scratch.PathOf("partial");
@@ -550,10 +589,11 @@ public sealed class NamedRestoreTests : IDisposable
             await Poll.UntilAsync(() =>
                 Directory.GetFiles(_archive, "*-created-*", SearchOption.AllDirectories).Length >= 2
             );
-            await RunAsync("archive", "snapshot", "--database", "shop");
+            await ArchiveAsync("shop");
         }
 
         SurvivorState[] kept = [.. ClusterRecovery.Plan([new Graft.Storage.FileDisk(_scratch.PathOf("node"))]).Sources];
+        kept[0] = kept[0] with { Last = default, Commit = default };
         kept[1] = kept[1] with { Epoch = new Epoch(9UL << 32) };
         kept[2] = kept[2] with { Last = default, Commit = default };
 
@@ -571,6 +611,7 @@ public sealed class NamedRestoreTests : IDisposable
         Assert.Contains("database blog: ", text, StringComparison.Ordinal);
         Assert.Contains("the archive has writes to shop", text, StringComparison.Ordinal);
         Assert.Contains($"--database-id {shop.Value}", text, StringComparison.Ordinal);
+        Assert.Contains(" --database default\n", text, StringComparison.Ordinal);
     }
 
     private HostedDatabase Find(string name) => _databases(name)!;
