@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using Graft.Consensus;
+using Graft.Run;
 using Graft.Sqlite;
 using Graft.Storage;
 
@@ -44,7 +45,11 @@ internal static class LogVerb
         };
 
     private static GroupOption LogGroupOption() =>
-        new("--group", "The ID of the Raft group or named database, such as 101 or g101 (default 1)");
+        new(
+            "--group",
+            "The ID of the Raft group or named database, such as 101 or g101 (default 1, or the application's "
+                + "group in a data directory of graft run)"
+        );
 
     private static GraftVerb Inspect(VerbBuilder verbs)
     {
@@ -90,7 +95,7 @@ internal static class LogVerb
             }
 
             (DirectoryListing identity, RecoveredGroup group) = DataDirectory.Read(path, disk =>
-                (LogTools.Describe(disk), SelectGroup(run, LogTools.Verify(disk), selected))
+                (LogTools.Describe(disk), SelectGroup(run, path, LogTools.Verify(disk), selected))
             );
             ulong start = Math.Max(
                 group.Start.At.Index.Value + 1,
@@ -145,7 +150,7 @@ internal static class LogVerb
                 run.Inform(
                     $"{Words.Count(entries.Count, "entry").Replace("entrys", "entries", StringComparison.Ordinal)}; "
                         + $"to see an entry in full, run: graft log show {path} INDEX"
-                        + (selected is null ? "" : $" --group {selected}")
+                        + (group.Id == GraftNode.DefaultGroup ? "" : $" --group {group.Id}")
                 );
             }
 
@@ -222,7 +227,9 @@ internal static class LogVerb
             }
 
             end.HasResponse = true;
-            RecoveredGroup group = DataDirectory.Read(path, disk => SelectGroup(run, LogTools.Verify(disk), selected));
+            RecoveredGroup group = DataDirectory.Read(path, disk =>
+                SelectGroup(run, path, LogTools.Verify(disk), selected)
+            );
             ulong next =
                 Math.Max(group.Start.At.Index.Value, group.Last.Index.Value - Math.Min(group.Last.Index.Value, 10)) + 1;
             while (!end.Token.IsCancellationRequested)
@@ -332,8 +339,8 @@ internal static class LogVerb
         : GroupNames.IsAssigned(id) ? run.ForGroup(id)
         : throw Failure.Usage($"the log of {id} can only be read from a node's data directory", hint);
 
-    // Without a selection, warns about the named databases, whose logs may be more or less complete than the default's.
-    private static RecoveredGroup SelectGroup(Invocation run, LogVerdict verdict, GroupId? selected)
+    // Without a selection, warns about the other groups, whose logs may be more or less complete than the one shown.
+    private static RecoveredGroup SelectGroup(Invocation run, string path, LogVerdict verdict, GroupId? selected)
     {
         if (selected is { } id)
         {
@@ -347,14 +354,21 @@ internal static class LogVerb
         }
 
         RecoveredGroup shown = GroupOf(run, verdict);
-        GroupId[] omitted =
-        [
-            .. verdict.Groups.Select(static each => each.Id).Where(GroupNames.IsAssigned).Except([shown.Id]),
-        ];
-        if (omitted.Length > 0 && !run.IsDatabaseSelected)
+        if (run.IsDatabaseSelected)
         {
-            string covered = shown.Id == GraftNode.DefaultGroup ? "the default database" : $"{shown.Id}";
-            run.Warn($"this command covers only {covered}, and omits: {string.Join(", ", omitted)}");
+            return shown;
+        }
+
+        // Under graft run, the default group is nearly idle, so its log doesn't show which node has the latest writes.
+        if (Directory.Exists(ProgramNode.PagesIn(path)))
+        {
+            shown = verdict.Groups.FirstOrDefault(static each => each.Id == ProgramNode.Pages) ?? shown;
+        }
+
+        GroupId[] omitted = [.. verdict.Groups.Select(static each => each.Id).Except([shown.Id])];
+        if (omitted.Length > 0)
+        {
+            run.Warn($"this command covers only {shown.Id}, and omits: {string.Join(", ", omitted)}");
             run.Warn("use --group ID to select one");
         }
 

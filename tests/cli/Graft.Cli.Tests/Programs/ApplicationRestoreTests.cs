@@ -46,6 +46,25 @@ public sealed class ApplicationRestoreTests
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task Log_inspect_shows_the_log_of_the_application()
+    {
+        await using ApplicationServer node = await ApplicationServer.StartAsync("shop.db");
+        string data = node.PathOf("node");
+        await node.Server.DisposeAsync();
+
+        TestTerminal embedded = await new TestTerminal().ExpectAsync(0, "log", "inspect", data);
+        Directory.CreateDirectory(ProgramNode.PagesIn(data));
+        TestTerminal application = await new TestTerminal().ExpectAsync(0, "log", "inspect", data);
+        TestTerminal selected = await new TestTerminal().ExpectAsync(0, "log", "inspect", data, "--group", "2");
+
+        Assert.Contains("covers only g1, and omits: g2", embedded.Talk, StringComparison.Ordinal);
+        Assert.Contains("covers only g2, and omits: g1", application.Talk, StringComparison.Ordinal);
+        Assert.Contains("INDEX --group g2", application.Talk, StringComparison.Ordinal);
+        Assert.Equal(selected.Out, application.Out);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task A_restore_sends_only_differences_and_deletes_what_the_backup_lacks()
     {
         await using ApplicationServer node = await ApplicationServer.StartAsync("data", "keys");
