@@ -94,7 +94,7 @@ public sealed class EncryptedBackupTests : IDisposable
     {
         await using GraftServer server = await StartAsync("node");
         await RunAsync(0, "command", Table);
-        var file = new TestTerminal { IsOutputFile = true };
+        var file = new TestTerminal { OutputFile = _scratch.PathOf("output") };
 
         await file.ExpectAsync(0, "dump", "--archive-key", KeyFile, "-c", $"{_address}");
         TestTerminal pipe = await RunAsync(FailureCode.Usage, "dump");

@@ -22,7 +22,8 @@ internal sealed partial class TestTerminal
 
     internal string Input { get; init; } = "";
 
-    internal bool IsOutputFile { get; init; }
+    /// <summary>The file that the output appears to be redirected to. Nothing is written to it.</summary>
+    internal string? OutputFile { get; init; }
 
     internal Dictionary<string, string> Variables { get; } = [];
 
@@ -32,7 +33,7 @@ internal sealed partial class TestTerminal
             In = new StringReader(Input),
             Out = new StringWriter(_out) { NewLine = "\n" },
             BinaryOut = BinaryOut,
-            IsOutputFile = () => IsOutputFile,
+            OpenOutputFile = () => OutputFile is null ? null : File.OpenHandle(OutputFile, FileMode.OpenOrCreate),
             Error = new StringWriter(_error) { NewLine = "\n" },
             Variable = ValueOf,
             Time = Time,

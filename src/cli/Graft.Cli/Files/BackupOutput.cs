@@ -3,6 +3,7 @@ using System.Text;
 using Graft.Archive;
 using Graft.Pages;
 using Graft.Storage;
+using Microsoft.Win32.SafeHandles;
 
 namespace Graft.Cli;
 
@@ -54,6 +55,7 @@ internal sealed class BackupOutput : IDisposable
     /// <exception cref="FailureException">There is no usable key, or the output needs another format.</exception>
     internal static Action<SavedDatabase, Action<TextWriter>> ForText(Invocation run)
     {
+        PrivateOutput.Restrict(run);
         if (FindKeyForText(run) is not { } key)
         {
             return (_, write) => write(run.Terminal.Data);
@@ -165,10 +167,11 @@ internal sealed class BackupOutput : IDisposable
             return EncryptionFlags.FindOutputKey(run);
         }
 
+        using SafeFileHandle? file = terminal.OpenOutputFile();
         return terminal.BinaryOut is null
                 ? throw Failure.Usage("a key is configured, but the SQL shell can't encrypt a dump; add --no-encrypt")
             : terminal.IsOutputTerminal ? null
-            : terminal.IsOutputFile() ? EncryptionFlags.FindOutputKey(run)
+            : file is not null ? EncryptionFlags.FindOutputKey(run)
             : throw Failure.Usage(
                 "a key is configured, so a dump into a pipe requires --encrypt or --no-encrypt",
                 "add --no-encrypt if the reader expects SQL, or --encrypt if it stores the dump"

@@ -43,8 +43,8 @@ internal sealed record Terminal
 
     internal bool IsOutputTerminal { get; init; }
 
-    /// <summary>Returns whether the output is redirected to a regular file, and not to another program.</summary>
-    internal Func<bool> IsOutputFile { get; init; } = static () => false;
+    /// <summary>Opens the regular file that the output is redirected to. Returns null for any other output.</summary>
+    internal Func<SafeFileHandle?> OpenOutputFile { get; init; } = static () => null;
 
     internal bool IsErrorTerminal { get; init; }
 
@@ -183,10 +183,10 @@ internal sealed record Terminal
             Error = OpenWriter(Console.OpenStandardError(), error),
             IsInputTerminal = !Console.IsInputRedirected,
             IsOutputTerminal = !Console.IsOutputRedirected,
-            IsOutputFile = static () =>
+            OpenOutputFile = static () =>
             {
                 using SafeFileHandle handle = Console.OpenStandardOutputHandle();
-                return handle.Type == FileHandleType.RegularFile;
+                return handle.Type == FileHandleType.RegularFile ? Console.OpenStandardOutputHandle() : null;
             },
             IsErrorTerminal = !Console.IsErrorRedirected,
             Screen = ScreenOfMachine,

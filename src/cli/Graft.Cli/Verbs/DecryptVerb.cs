@@ -70,6 +70,7 @@ internal static class DecryptVerb
     private static async Task PrintAsync(Invocation run, string source, CancellationToken cancellation)
     {
         Stream output = run.Terminal.RequireBinaryOutput("a decrypted file");
+        PrivateOutput.Restrict(run);
         using BackupInput input = await OpenAsync(run, source, beside: null, cancellation);
         if (input.Content != BackupContent.File)
         {

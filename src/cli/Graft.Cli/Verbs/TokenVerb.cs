@@ -48,6 +48,7 @@ internal static class TokenVerb
         };
         return verbs.Calling(verb, async (run, connection, cancellation) =>
         {
+            PrivateOutput.Restrict(run);
             DateTimeOffset? expiry = ReadExpiry(run.Typed.GetValue(expires) ?? Default, run.Terminal.Time.GetUtcNow());
             (string text, string id, Verifier verifier) = Credential.NewToken();
             bool isDryRun = run.Typed.GetValue(dryRun);

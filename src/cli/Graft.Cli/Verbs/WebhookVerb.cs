@@ -218,6 +218,11 @@ internal static class WebhookVerb
     private static async Task<int> ReportAsync(Invocation run, string kind, JsonElement webhook)
     {
         bool hasSecret = webhook.TryGetProperty("secret", out JsonElement secret);
+        if (hasSecret)
+        {
+            PrivateOutput.Restrict(run);
+        }
+
         string summary = webhook.TryGetProperty("state", out JsonElement state)
             ? $"webhook {webhook.GetProperty("name")} is {state}"
             : $"removed webhook {webhook.GetProperty("name")}";
