@@ -51,7 +51,8 @@ internal static class UpgradeSteps
         ),
         new(
             "Select what to back up",
-            "graft backup and graft archive verify now exit with code 11 if they omit data. Add --all to your scripts",
+            "graft backup, graft restore and graft archive verify now fail if they omit data. "
+                + "In your scripts, add --all or select a database",
             static seen =>
                 seen.Cluster.HasNamedDatabases ? "the cluster has named databases"
                 : seen.Older.Any(static each => each.Vitals.ProgramRoots.Length > 0) ? "the cluster replicates files"
