@@ -190,7 +190,12 @@ internal static class LogVerb
                     : LogRow.Of(
                         DataDirectory.Read(typed[0], disk =>
                             LogTools
-                                .Export(disk, group ?? GroupOf(run, LogTools.Verify(disk)).Id, entryIndex, entryIndex)
+                                .Export(
+                                    disk,
+                                    group ?? SelectGroup(run, typed[0], LogTools.Verify(disk), null).Id,
+                                    entryIndex,
+                                    entryIndex
+                                )
                                 .Single()
                         )
                     );
