@@ -191,6 +191,20 @@ public sealed class TenantBackupTests : IDisposable
         Assert.Contains("of the database 'acme'", confirmed.Talk, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_undo_of_a_restore_selects_the_default_database()
+    {
+        await using GraftServer server = await StartAsync("node");
+        await CreateAsync("default");
+        await CreateAsync("acme");
+        await RunAsync(0, "backup", Saved, "--database", "default");
+        string copy = _scratch.PathOf("copy.db");
+
+        TestTerminal restored = await RunAsync(0, "restore", Saved, "--yes", "--no-encrypt", "--safety-copy", copy);
+
+        Assert.Contains("copy.db --database default", restored.Out, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("backup", "--encrypt")]
     [InlineData("backup", "--no-encrypt")]

@@ -3,6 +3,7 @@ using Graft.Archive;
 using Graft.Consensus;
 using Graft.Run;
 using Graft.Server;
+using Graft.Sqlite;
 
 namespace Graft.Cli;
 
@@ -111,6 +112,11 @@ internal sealed class ArchiveInput
             matches = await NarrowAsync(archive, matches, name, cancellation);
         }
 
+        if (clusters.Count > 1 && matches is [var chosen])
+        {
+            archive.ClusterSelector = $" {ClusterOption.Name} {chosen}";
+        }
+
         IEnumerable<string> names = clusters.Select(id => id == target ? $"{id} (the restore's target)" : $"{id}");
         string suggestion = clusters.Count == 1 ? $"{clusters[0]}" : "ID";
         return matches is [var only]
@@ -156,6 +162,15 @@ internal sealed class ArchiveInput
                 hasEpoch: run.Typed.GetValue(EpochOption) is not null,
                 cancellation
             );
+        }
+
+        if (
+            main.Group != ProgramNode.Pages
+            && run.Database is null
+            && Array.Exists(await databases.ListAsync(null, cancellation), static each => each.Drop is null)
+        )
+        {
+            archive.Selector = $" --database {DatabaseNames.Default}";
         }
 
         return main;

@@ -104,7 +104,7 @@ internal sealed class ClusterReplay(
     private async Task<RestoredDatabase> WriteOneAsync(GroupSource source, string label, CancellationToken cancellation)
     {
         bool isNamed = GroupNames.IsAssigned(source.Group);
-        archive.Selector = isNamed ? $" --database-id {source.Group.Value}" : "";
+        archive.Selector = isNamed ? $" --database-id {source.Group.Value}" : " --database default";
         try
         {
             // No database's name starts with an underscore.

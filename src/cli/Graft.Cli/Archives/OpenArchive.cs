@@ -9,14 +9,17 @@ namespace Graft.Cli;
 /// <param name="Url">The URL as entered by the user, for use in suggested commands.</param>
 internal sealed record OpenArchive(IArchiveStore Store, ArchiveKeys Keys, string Url) : IDisposable
 {
-    /// <summary>The flags that select the database being read, with a leading space. Empty for the default.</summary>
+    /// <summary>The flag that selects the cluster being read, with a leading space. Empty for the only one.</summary>
+    internal string ClusterSelector { get; set; } = "";
+
+    /// <summary>The flags that select the database being read, with a leading space. Empty for the only one.</summary>
     internal string Selector { get; set; } = "";
 
     /// <summary>The database that an interrupted restore has created. It is archived too, but lacks the data.</summary>
     internal (ClusterId Cluster, GroupId Group)? UnfinishedTarget { get; set; }
 
-    /// <summary>The URL and <see cref="Selector"/>, for suggested commands.</summary>
-    internal string Arguments => ShellWord.Of(Url) + Selector;
+    /// <summary>The URL and the selectors, for suggested commands.</summary>
+    internal string Arguments => ShellWord.Of(Url) + ClusterSelector + Selector;
 
     public void Dispose() => Store.Dispose();
 

@@ -44,6 +44,13 @@ internal static class GroupLabels
         Invocation run,
         NodeAddress? node,
         CancellationToken cancellation
+    ) => await TryFindOmittedAsync(run, node, cancellation) ?? [];
+
+    /// <summary>Like <see cref="FindOmittedAsync"/>, but returns null if the node didn't list its groups.</summary>
+    internal static async Task<string[]?> TryFindOmittedAsync(
+        Invocation run,
+        NodeAddress? node,
+        CancellationToken cancellation
     )
     {
         if (run.IsDatabaseSelected)
@@ -69,14 +76,14 @@ internal static class GroupLabels
                 cancellation
             )
                 is { Status: ReplyStatus.Done } reply
-            && GroupList.TryRead(reply.Body.Span)?.Where(GroupNames.IsAssigned).ToArray() is [_, ..] omitted
+            && GroupList.TryRead(reply.Body.Span)?.Where(GroupNames.IsAssigned).ToArray() is { } omitted
         )
         {
             Func<GroupId, string?>? nameOf = await TryQueryAsync(run, omitted, cancellation);
             return Array.ConvertAll(omitted, id => nameOf?.Invoke(id) ?? $"ID {id.Value}");
         }
 
-        return [];
+        return null;
     }
 
     /// <summary>Warns even with <c>--quiet</c>, because a scheduled backup may predate the databases.</summary>

@@ -111,7 +111,9 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
         $"restored {(_database is null ? "" : $"{_database} from ")}{_origin} "
         + $"at index {Words.Number(index)}: {_source.Summary}\n";
 
-    public string DescribeUndo(string safetyCopy) => safetyCopy + run.ForDatabase(_database).Selection.Suffix;
+    // A plaintext copy needs a selection if the cluster has named databases by the time of the undo.
+    public string DescribeUndo(string safetyCopy) =>
+        safetyCopy + run.ForDatabase(_database ?? DatabaseNames.Default).Selection.Suffix;
 
     public string ToJson(string? safetyCopy, RestoreSpace? space, ulong? index) =>
         RestoreText.Json(
@@ -226,23 +228,9 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
         }
 
         await InspectTargetAsync(connection, cancellation);
-        if (
-            request is { NewName: null, Origin: null }
-            && await GroupLabels.FindOmittedAsync(run, node: null, cancellation) is [_, ..] names
-        )
+        if (request is { NewName: null, Origin: null })
         {
-            // The file may be a tenant's, whose rows the accounts of the default database must not see.
-            throw new FailureException(
-                new Failure(FailureCode.Usage, "the cluster has several databases, but none is selected")
-                {
-                    Facts =
-                    [
-                        $"besides default, it has: {string.Join(", ", names)}",
-                        "a plaintext file doesn't record which database it is from",
-                    ],
-                    Hints = ["add --database NAME to replace a database, or --as NAME to create one"],
-                }
-            );
+            await RequireSelectionAsync(cancellation);
         }
 
         if (_source.Warnings.Count > 0)
@@ -262,6 +250,30 @@ internal sealed class DatabaseRestore(Invocation run, RestoreRequest request, Ar
         }
 
         _source = await _source.WarnAsync(run, connection, asksCluster: !_isUnreadable, cancellation);
+    }
+
+    // The file may be a tenant's, whose rows the accounts of the default database must not see.
+    private async Task RequireSelectionAsync(CancellationToken cancellation)
+    {
+        string[]? names = await GroupLabels.TryFindOmittedAsync(run, node: null, cancellation);
+        if (names is [])
+        {
+            return;
+        }
+
+        Failure failure = names is null
+            ? new(FailureCode.Refused, "no database is selected, and the cluster's databases can't be listed")
+            : new(FailureCode.Usage, "the cluster has several databases, but none is selected")
+            {
+                Facts = [$"besides default, it has: {string.Join(", ", names)}"],
+            };
+        throw new FailureException(
+            failure with
+            {
+                Facts = [.. failure.Facts, "a plaintext file doesn't record which database it is from"],
+                Hints = ["add --database NAME to replace a database, or --as NAME to create one"],
+            }
+        );
     }
 
     private async Task ReadWithMetadataAsync(

@@ -210,6 +210,31 @@ public sealed class NamedRestoreTests : IDisposable
     }
 
     [Fact]
+    public async Task Suggested_restores_select_the_cluster_and_the_default_database()
+    {
+        ClusterId lost;
+        await using (GraftServer first = await StartAsync("lost", _archive))
+        {
+            lost = first.Node.Cluster;
+            await FillAsync("default", "root");
+            await CreateAsync("shop", "ann");
+            await ArchiveAsync("shop");
+        }
+
+        await using GraftServer server = await StartAsync("new", _archive);
+        await RunAsync("archive", "snapshot");
+        Invocation run = GraftProgram.Read(["archive", "verify", _archive], new TestTerminal().Terminal);
+        CancellationToken token = TestContext.Current.CancellationToken;
+        var input = new ArchiveInput();
+        using OpenArchive archive = input.Open(run, _archive);
+
+        GroupSource main = await input.FindClusterAsync(run, archive, token, lost);
+        await input.SelectDatabaseAsync(run, archive, main, time: null, token);
+
+        Assert.EndsWith($" --cluster-id {lost} --database default", archive.Arguments, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_plaintext_file_needs_a_target_if_the_cluster_has_named_databases()
     {
         string file = _scratch.PathOf("shop.db");
