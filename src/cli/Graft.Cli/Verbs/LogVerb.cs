@@ -167,7 +167,7 @@ internal static class LogVerb
                 + "Without a directory, the command queries the node given by -c",
             Arity = new ArgumentArity(1, 2),
         };
-        var groupOption = new GroupOption();
+        GroupOption groupOption = LogGroupOption();
         var verb = new GraftVerb("show", "Show one entry in full")
         {
             Arguments = { arguments },
