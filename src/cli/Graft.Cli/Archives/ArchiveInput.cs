@@ -3,7 +3,6 @@ using Graft.Archive;
 using Graft.Consensus;
 using Graft.Run;
 using Graft.Server;
-using Graft.Sqlite;
 
 namespace Graft.Cli;
 
@@ -170,7 +169,7 @@ internal sealed class ArchiveInput
             && Array.Exists(await databases.ListAsync(null, cancellation), static each => each.Drop is null)
         )
         {
-            archive.Selector = $" --database {DatabaseNames.Default}";
+            archive.Selector = $" --database {OwnDatabase.Name}";
         }
 
         return main;
