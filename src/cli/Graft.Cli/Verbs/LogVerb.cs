@@ -167,7 +167,7 @@ internal static class LogVerb
                 + "Without a directory, the command queries the node given by -c",
             Arity = new ArgumentArity(1, 2),
         };
-        GroupOption groupOption = LogGroupOption();
+        var groupOption = new GroupOption();
         var verb = new GraftVerb("show", "Show one entry in full")
         {
             Arguments = { arguments },
@@ -190,12 +190,7 @@ internal static class LogVerb
                     : LogRow.Of(
                         DataDirectory.Read(typed[0], disk =>
                             LogTools
-                                .Export(
-                                    disk,
-                                    group ?? SelectGroup(run, typed[0], LogTools.Verify(disk), null).Id,
-                                    entryIndex,
-                                    entryIndex
-                                )
+                                .Export(disk, group ?? GroupOf(run, LogTools.Verify(disk)).Id, entryIndex, entryIndex)
                                 .Single()
                         )
                     );

@@ -61,11 +61,6 @@ public sealed class ApplicationRestoreTests
         Assert.Contains("covers only g2, and omits: g1", application.Talk, StringComparison.Ordinal);
         Assert.Contains("INDEX --group g2", application.Talk, StringComparison.Ordinal);
         Assert.Equal(selected.Out, application.Out);
-        Assert.Contains(
-            "covers only g2",
-            (await new TestTerminal().ExpectAsync(0, "log", "show", data, "1")).Talk,
-            StringComparison.Ordinal
-        );
     }
 
     [Fact]
