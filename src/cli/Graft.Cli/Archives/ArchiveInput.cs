@@ -169,7 +169,7 @@ internal sealed class ArchiveInput
             && Array.Exists(await databases.ListAsync(null, cancellation), static each => each.Drop is null)
         )
         {
-            archive.Selector = $" --database {OwnDatabase.Name}";
+            archive.Selector = " --database default";
         }
 
         return main;
