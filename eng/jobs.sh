@@ -9,7 +9,8 @@ begin_run() {
   local limit
   limit=$(awk -v minutes="${GRAFT_TEST_TIMEOUT_MINUTES:-5}" 'BEGIN { print (minutes > 5 ? int(minutes) : 5) }')
   job_minutes=$((6 * limit))
-  run_minutes=$((16 * limit))
+  # CI ends a run after 90 minutes, without the report of the unfinished tests.
+  run_minutes=$((17 * limit + 3))
   logs=$PWD/artifacts/test-results/$(date -u +%Y%m%d-%H%M%S)-$$
   state=$logs/state
   times=$logs/times.txt
