@@ -6,6 +6,7 @@ namespace Graft.EndToEnd.Tests;
 
 /// <summary>Builds and runs new projects with the packages of <c>./package nuget</c>.</summary>
 [Trait("Tier", "All")]
+[Trait("Tier", "Long")]
 [Trait("Job", "Packages")]
 [Trait("Needs", "nuget")]
 public sealed class NuGetPackageTests : IDisposable
@@ -103,7 +104,6 @@ public sealed class NuGetPackageTests : IDisposable
     [Theory]
     [InlineData("PublishTrimmed")]
     [InlineData("PublishAot")]
-    [Trait("Tier", "Long")]
     public async Task The_template_is_published_without_warnings_and_runs_on_three_nodes(string property)
     {
         Prerequisite.RequireProgram(Prerequisite.IsOnPath("clang") ? "clang" : "gcc");
@@ -118,7 +118,6 @@ public sealed class NuGetPackageTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Long")]
     public async Task The_program_of_the_template_runs_in_a_new_console_project()
     {
         TypeSource();
@@ -131,7 +130,6 @@ public sealed class NuGetPackageTests : IDisposable
     }
 
     [Fact]
-    [Trait("Tier", "Long")]
     public async Task A_program_with_a_database_is_published_with_SQLite_for_each_platform()
     {
         TypeSource();

@@ -58,6 +58,7 @@ public sealed class PackageTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Long")]
     [Trait("Needs", "deb")]
     public async Task A_debian_package_has_the_command_its_unit_and_completions()
     {
@@ -83,6 +84,7 @@ public sealed class PackageTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Long")]
     [Trait("Needs", "deb")]
     [Trait("Needs", "released-deb")]
     public Task A_node_keeps_running_while_its_package_is_replaced() =>
@@ -129,6 +131,7 @@ public sealed class PackageTests : IDisposable
         );
 
     [Fact]
+    [Trait("Tier", "Long")]
     [Trait("Needs", "deb")]
     [Trait("Needs", "released-deb")]
     public Task A_running_node_works_with_the_supervisor_of_an_upgraded_or_rolled_back_package() =>
@@ -232,6 +235,7 @@ public sealed class PackageTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Long")]
     [Trait("Needs", "tool")]
     public async Task A_tool_package_contains_the_command_and_its_dependencies()
     {

@@ -14,9 +14,7 @@ public sealed partial class TutorialTests
     [Fact]
     public Task The_database_tutorial_works_as_documented() => AssertAsync(Database);
 
-    // In CI, NuGetPackageTests runs the same page with packages.
     [Fact]
-    [Trait("Tier", "Long")]
     public Task The_embedding_tutorial_works_as_documented() => AssertAsync(PageTests.Embedding);
 
     /// <summary>
