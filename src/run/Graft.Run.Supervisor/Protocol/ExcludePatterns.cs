@@ -54,6 +54,14 @@ internal sealed class ExcludePatterns
             || (suffix.SequenceEqual("-shm"u8) && MatchesInTree(treePath[..dash], isDirectory: false));
     }
 
+    /// <summary>Returns whether everything in a directory is excluded, whatever its name.</summary>
+    /// <param name="treePath">The directory's path, starting with the name of its replicated directory.</param>
+    internal bool ExcludesContents(ReadOnlySpan<byte> treePath) =>
+        MatchesInTree(treePath, isDirectory: true)
+        || new ExcludePatterns(
+            Array.FindAll(_patterns, static pattern => pattern.Components is [.., [(byte)'*']])
+        ).MatchesInTree([.. treePath, .. "/any"u8], isDirectory: false);
+
     private bool MatchesInTree(ReadOnlySpan<byte> treePath, bool isDirectory)
     {
         ReadOnlySpan<byte> relative = Rest(treePath);

@@ -1,7 +1,6 @@
 using System.Text;
 using Graft.Run.Files;
 using Graft.Run.Supervisor;
-using Graft.Storage;
 
 namespace Graft.Run;
 
@@ -65,15 +64,14 @@ internal sealed class PathClaims : IDisposable
 
     public void Dispose() => ReleaseAllExcept([]);
 
-    /// <summary>Checks the new data directory of a node that has no application, and claims nothing.</summary>
+    /// <summary>Checks the data directory of a node that has no application, and claims nothing.</summary>
     /// <remarks>
     /// The replicating node can't make this check, because it can't distinguish a data directory from uploaded files.
-    /// An existing node isn't checked, because any local user could forge a claim and keep it from restarting.
     /// </remarks>
     /// <exception cref="IOException">A running node would replicate the directory.</exception>
     internal static void ThrowIfReplicated(string home)
     {
-        if (SupervisorCommand.UnsupportedReason is not null || File.Exists(Path.Join(home, DirectoryIdentity.Path)))
+        if (SupervisorCommand.UnsupportedReason is not null)
         {
             return;
         }
@@ -85,18 +83,13 @@ internal sealed class PathClaims : IDisposable
             using LockTrie? trie = opened < 0 ? null : new LockTrie(opened);
             if (
                 trie?.Find(Filter)?[Filter.Length..].Split(Terminator) is [var name, .. var patterns, _]
-                && !ExcludePatterns
-                    .Parse(patterns)
-                    .IsExcludedInTree(
-                        Encoding.UTF8.GetBytes(Path.Join(name, path[directory.Length..], DirectoryIdentity.Path)),
-                        isDirectory: false
-                    )
+                && !ExcludesAll(patterns, Path.Join(name, path[directory.Length..]))
             )
             {
                 throw new IOException(
                     $"The {Data} path {path} is in {directory}, which another Graft node replicates. This node's data "
-                        + $"and credentials would be copied to that cluster. Pass another path to {Data}, or restart "
-                        + "the other node with --exclude for this one."
+                        + $"and credentials would be copied to that cluster. Keep the data directory elsewhere, or "
+                        + "restart the other node with --exclude for the whole data directory."
                 );
             }
         }
@@ -137,6 +130,19 @@ internal sealed class PathClaims : IDisposable
         }
 
         ReleaseAllExcept(current);
+    }
+
+    private static bool ExcludesAll(string[] patterns, string treePath)
+    {
+        try
+        {
+            return ExcludePatterns.Parse(patterns).ExcludesContents(Encoding.UTF8.GetBytes(treePath));
+        }
+        catch (FormatException)
+        {
+            // Another release's syntax, such as negation, could also override the valid patterns.
+            return false;
+        }
     }
 
     private static void Claim(LockTrie trie, string directory, string key, string option, string path)

@@ -114,6 +114,10 @@ public sealed class PathClaimsTests : IDisposable
     [InlineData("site/a/node", "", true)]
     [InlineData("link/node", "", true)]
     [InlineData("site/a/node", " --exclude *.log --exclude /node", true)]
+    [InlineData("site/a/node", " --exclude identity", true)]
+    [InlineData("site/a/node", " --exclude a/node/[!l]*", true)]
+    [InlineData("site/a/node", " --exclude a/node/*/", true)]
+    [InlineData("site/a/node", " --exclude node/ --exclude !log", true)]
     [InlineData("site/a/node", " --exclude *.log --exclude node/", false)]
     [InlineData("site/a/node", " --exclude a/node/**", false)]
     [InlineData("site/é/node", " --exclude files/é", false)]
@@ -140,15 +144,16 @@ public sealed class PathClaimsTests : IDisposable
     }
 
     [Fact]
-    public void A_claim_does_not_keep_an_existing_node_without_an_application_from_restarting()
+    public void A_data_directory_that_was_moved_into_a_replicated_directory_is_refused()
     {
-        Directory.CreateDirectory(PathOf("site/node"));
+        Directory.CreateDirectory(PathOf("site"));
+        Directory.CreateDirectory(PathOf("node"));
+        File.WriteAllBytes(PathOf("node/identity"), []);
         using PathClaims running = Claim("--files site");
+
+        Directory.Move(PathOf("node"), PathOf("site/node"));
+
         Assert.Throws<IOException>(() => PathClaims.ThrowIfReplicated(PathOf("site/node")));
-
-        File.WriteAllBytes(PathOf("site/node/identity"), []);
-
-        Assert.Null(Record.Exception(() => PathClaims.ThrowIfReplicated(PathOf("site/node"))));
     }
 
     [Fact]
