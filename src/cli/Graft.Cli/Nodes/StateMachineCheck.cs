@@ -3,7 +3,9 @@ using Graft.Sqlite;
 
 namespace Graft.Cli;
 
-/// <summary>Checks which kind of state machine a cluster uses, before a new node joins.</summary>
+/// <summary>
+/// Checks which kind of state machine a cluster uses, and whether it runs an application, before a new node joins.
+/// </summary>
 /// <remarks>
 /// Two kinds of state machine in one cluster would silently return different results. A node that gets no response
 /// therefore retries rather than joining.
@@ -30,16 +32,18 @@ internal static class StateMachineCheck
         CancellationToken cancellation
     )
     {
+        Invocation target = run.ForTarget(member.ToString(), isSameCluster: true);
         bool isProgram;
+        GroupInfo group;
         try
         {
-            if (await QueryAsync(run, member, cancellation) is not { } answer)
+            if (await QueryAsync(run, target, cancellation) is not { } answer)
             {
                 // Startup will be rejected for the same reason, and reports the error in more detail.
                 return;
             }
 
-            isProgram = answer;
+            (isProgram, group) = answer;
         }
         catch (OperationCanceledException)
         {
@@ -65,12 +69,84 @@ internal static class StateMachineCheck
                 }
             );
         }
+
+        bool hasApplication = start.Unchanged is not null;
+        if (
+            start.Server.JoinAs != MemberKind.Witness
+            && await AllDifferAsync(target, group, hasApplication, cancellation)
+        )
+        {
+            throw new FailureException(
+                new Failure(
+                    FailureCode.Refused,
+                    hasApplication
+                        ? "the cluster's nodes were started with graft start, so a node of graft run can't join"
+                        : "the cluster's nodes were started with graft run, so a node of graft start can't join"
+                )
+                {
+                    Facts = [$"start this node with the same command as {member}, or list another cluster in -c"],
+                }
+            );
+        }
+    }
+
+    // Only nodes of graft run store the application's data, and only the others archive the SQL database. One matching
+    // member is enough, so that a cluster that already has both kinds can still replace its nodes.
+    private static async Task<bool> AllDifferAsync(
+        Invocation target,
+        GroupInfo group,
+        bool hasApplication,
+        CancellationToken cancellation
+    )
+    {
+        IEnumerable<NodeAddress> members = group
+            .Addresses.Where(each => group.Membership.Find(each.Node) is { IsWitness: false })
+            .Select(static each => NodeAddress.Parse(each.Address));
+        bool differs = false;
+        foreach (NodeAddress address in target.Seeds.Addresses.Union(members))
+        {
+            if (await TryReadVitalsAsync(target, address, cancellation) is { IsWitness: false } vitals)
+            {
+                differs = vitals.Program.Length > 0 != hasApplication;
+                if (!differs)
+                {
+                    break;
+                }
+            }
+        }
+
+        return differs;
+    }
+
+    private static async Task<NodeVitals?> TryReadVitalsAsync(
+        Invocation run,
+        NodeAddress node,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            return (await NodeReport.QueryAsync(run, node, run.Timeout, isMeasured: false, cancellation)).Vitals;
+        }
+        catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
+        {
+            return null;
+        }
+        finally
+        {
+            // A cached connection would stay open for as long as this node runs.
+            await (run.Lines.Find(node)?.DisposeAsync() ?? default);
+        }
     }
 
     // Returns whether the state machine is an external program, or null if the cluster refuses this node entirely.
-    private static async Task<bool?> QueryAsync(Invocation run, NodeAddress member, CancellationToken cancellation)
+    private static async Task<(bool IsProgram, GroupInfo Group)?> QueryAsync(
+        Invocation run,
+        Invocation target,
+        CancellationToken cancellation
+    )
     {
-        await using var connection = new Connection(run.ForTarget(member.ToString(), isSameCluster: true));
+        await using var connection = new Connection(target);
         var reported = new HashSet<string>(StringComparer.Ordinal);
         for (TimeSpan timeout = InitialTimeout; ; timeout = timeout * 2 < MaxTimeout ? timeout * 2 : MaxTimeout)
         {
@@ -82,7 +158,8 @@ internal static class StateMachineCheck
                     timeout,
                     cancellation
                 );
-                return StateMachineResponse.OfProgram(result.Answer) is not null;
+                GroupInfo group = await connection.Client.DescribeAsync(timeout, cancellation);
+                return (StateMachineResponse.OfProgram(result.Answer) is not null, group);
             }
             catch (GraftException refused)
                 when (refused
