@@ -54,7 +54,11 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         _replica is TreeReplica tree && _space is { } space && (space.IsShortOf(tree.PartsBytes) || space.IsWaiting);
 
     /// <inheritdoc cref="TrashPolicy.FindUsage"/>
-    internal (long Stored, long Capacity) Usage => (((IDiskStateMachine)this).StateBytes, _account?.StateBytesMax ?? 0);
+    internal (long Stored, long Capacity) Usage =>
+        (
+            ((IDiskStateMachine)this).StateBytes,
+            Math.Min(_account?.StateBytesMax ?? long.MaxValue, options.Limits.BytesMax)
+        );
 
     bool IDiskStateMachine.IsUnreadOnFollowers => true;
 

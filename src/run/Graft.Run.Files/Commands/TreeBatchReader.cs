@@ -50,7 +50,8 @@ internal sealed class TreeBatchReader
                 TreeOperationKind.Move => new TreePath(operation.Bytes).Root == TreePath.Trash,
                 _ => false,
             };
-            freed += deletes && !isInTrash && freed < LengthOf(command.Span) ? tree.Measure(operation.Path).Bytes : 0;
+            freed +=
+                deletes && !isInTrash && freed < LengthOf(command.Span) ? tree.Measure(operation.Path).StoredBytes : 0;
             grows |=
                 !deletes
                 && !isInTrash

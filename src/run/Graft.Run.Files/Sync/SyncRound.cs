@@ -131,10 +131,9 @@ internal sealed class SyncRound
         {
             IsDiskFull = refused.IsDiskFull;
 
-            // The tree itself refuses an operation only at one of its limits.
-            long excess = refused is { IsPartial: true, IsRunOver: false } ? FindExcessBytes() : 0;
+            // An import has no periodic check. The uploads count toward the size only until they are discarded.
+            await _trash.KeepHeadroomAsync();
             await AbortAsync(refused);
-            await _trash.FreeSpaceAsync(excess);
             TreePath path = refused.Path.IsEmpty ? _context.Roots[0] : refused.Path;
             return IsRunOver
                 ? "The application's files could not be replicated, because this machine is no longer the leader."
@@ -334,17 +333,6 @@ internal sealed class SyncRound
 
         publication.ThrowIfTooMany();
         return publication;
-    }
-
-    // Returns the number of bytes by which the changes would exceed the tree's limit.
-    private long FindExcessBytes()
-    {
-        ITreeReader tree = _context.Tree;
-        long excess = tree.StoredBytes + Unpublished.MeasureGrowth() - _context.Limits.BytesMax;
-
-        // The estimate omits the targets of links, and can be a block short for each file.
-        long padding = (long)_reader.Draft.Additions * TreeBatch.BlockBytes;
-        return Math.Max(excess, Math.Min(excess + padding, tree.TrashSize.StoredBytes));
     }
 
     private void Record(DraftNode node)

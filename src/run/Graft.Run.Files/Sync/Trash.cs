@@ -161,7 +161,7 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
         Volatile.Write(ref _retryAt, isDone ? long.MinValue : After(RetryPause));
     }
 
-    /// <summary>Deletes the oldest folders, so that the trash doesn't fill this node's disk.</summary>
+    /// <summary>Deletes the oldest folders, so that the trash fills neither this node's disk nor the tree.</summary>
     /// <remarks>
     /// A node that is short of space delays writes for snapshots, and gives up leadership. The trash therefore gets
     /// only half of the capacity that the roots left at their largest, and never the last tenth. If the roots
@@ -203,15 +203,7 @@ internal sealed class Trash(ITreeReader tree, PageRun run, TrashPolicy policy, T
             shortage.BatchBytes == 0
             || shortage.Bytes + CountUnstagedBytes() - shortage.BatchBytes <= tree.TrashSize.StoredBytes
         )
-        && await FreeSpaceAsync(shortage.Bytes);
-
-    /// <summary>Deletes the oldest folders, until a number of bytes is freed.</summary>
-    /// <returns>False if nothing was deleted, for example because the whole trash wouldn't be enough.</returns>
-    internal ValueTask<bool> FreeSpaceAsync(long bytes) =>
-        TryExpireEarlyAsync(
-            bytes <= tree.TrashSize.StoredBytes ? SelectOldest((freed, _) => freed.StoredBytes < bytes) : [],
-            SpaceReason
-        );
+        && await TryExpireEarlyAsync(SelectOldest((freed, _) => freed.StoredBytes < shortage.Bytes), SpaceReason);
 
     /// <summary>Deletes the oldest folders, until a number of entries is freed.</summary>
     /// <returns>False if nothing was deleted.</returns>

@@ -13,8 +13,8 @@ internal sealed record TrashPolicy
     internal long ExtraBytes { get; init; } = 1L << 30;
 
     /// <summary>
-    /// The tree's stored size, which includes uploads but not holes, and the size to which it may grow on this node's
-    /// disk, or 0 if that is unknown.
+    /// The tree's stored size, which includes uploads but not holes, and the size to which this node's disk and
+    /// <see cref="TreeLimits.BytesMax"/> let it grow, or 0 if that is unknown.
     /// </summary>
     internal Func<(long Stored, long Capacity)> FindUsage { get; init; } = static () => default;
 

@@ -82,16 +82,20 @@ internal sealed class UnpublishedFiles(SyncContext context, ChangeTracker tracke
             return 0;
         }
 
-        (long bytes, long from, long hole) = (0, 0, 0);
-        long slice = RoundUp(1 + ((opened.CountData(0, size) - 1) / samples));
+        (long bytes, long from, long hole, long passed) = (0, 0, 0, 0);
+        long slice = Math.Max(Block, RoundUp(1 + ((opened.CountData(0, size) - 1) / samples)));
         while (from < size && (from = opened.FindData(from)) < size)
         {
+            // A slice continues after a hole, so that fragmentation doesn't increase the number of samples.
             hole = from < hole ? hole : Math.Clamp(opened.FindHole(from), from + 1, size);
             long first = from / Block * Block;
-            long to = RoundUp(Math.Clamp(first + slice, from + 1, hole));
-            ulong hash = XxHash3.HashToUInt64(file.Path.Bytes.Span, seed: first);
-            long sample = first + ((long)(hash % (ulong)(to - first)) / Block * Block);
-            (bytes, from) = (bytes + (Differs(opened, old, sample, size) ? to - first : 0), to);
+            long start = first - (passed % slice);
+            long length = Math.Min(slice, RoundUp(size) - start);
+            long to = RoundUp(Math.Clamp(start + length, from + 1, hole));
+            ulong hash = XxHash3.HashToUInt64(file.Path.Bytes.Span, seed: passed / slice * slice);
+            long sample = start + ((long)(hash % (ulong)length) / Block * Block);
+            bytes += sample >= first && sample < to && Differs(opened, old, sample, size) ? length : 0;
+            (passed, from) = (passed + to - first, to);
         }
 
         return bytes;

@@ -165,15 +165,7 @@ public sealed partial class DirectorySyncTests
         string kept
     )
     {
-        var limits = new TreeLimits { BytesMax = 100 * TreeBatch.BlockBytes };
-        await _log.DisposeAsync();
-        _log = await LocalPageLog.OpenAsync(_clock, limits);
-        _context = _context with { Tree = Tree, Limits = limits };
-        await DirectoryImport.RunAsync(_context, await _log.BeginRunAsync(), [], CancellationToken.None);
-        await BeginRunAsync();
-        ModelInode[] files = [WriteBlocks("a", 35), WriteBlocks("b", 35)];
-        await CommitAsync();
-        await DeleteSlowlyAsync(files);
+        await FillTrashBelowLimitAsync();
 
         for (int i = 0; i < count; i++)
         {
@@ -185,9 +177,18 @@ public sealed partial class DirectorySyncTests
 
         Assert.Equal(kept, string.Join(' ', ListTrash()));
         Assert.Equal(count * blocks < 100 ? "r/new0" : "", string.Join(' ', ListTree()));
+    }
 
-        ModelInode WriteBlocks(string name, int count) =>
-            Write(_files.Root, [.. Enumerable.Repeat((byte)1, count * TreeBatch.BlockBytes)], name);
+    [Fact]
+    public async Task The_trash_gives_way_before_the_limit_on_bytes_is_reached()
+    {
+        await FillTrashBelowLimitAsync();
+        WriteBlocks("new", 25);
+        await CommitAsync();
+
+        await _sync.KeepHeadroomAsync();
+
+        Assert.Equal(["r/b"], ListTrash());
     }
 
     [Theory]
@@ -328,6 +329,28 @@ public sealed partial class DirectorySyncTests
         long spare = (20 * Unit) - (blocks / stride * Block);
         Assert.False(await _run.FreeSpace!(new SpaceShortage(spare + ((error + 1) * Block), 100)));
         Assert.True(await _run.FreeSpace!(new SpaceShortage(spare - (error * Block), 100)));
+    }
+
+    [Fact]
+    public async Task The_estimate_for_a_fragmented_file_needs_no_sample_of_every_extent()
+    {
+        const int Block = TreeBatch.BlockBytes;
+        const int Extents = 4200;
+        byte[] data = new byte[2 * Extents * Block];
+        ModelInode image = Write(_files.Root, data, "image");
+        await FillTrashAsync();
+        for (int i = 0; i < Extents; i++)
+        {
+            data.AsSpan(2 * i * Block, Block).Fill(1);
+        }
+
+        _files.Write(image, data);
+        long read = _files.ReadBytes;
+
+        long growth = _sync.Unpublished.MeasureGrowth();
+
+        Assert.Equal(Extents * Block, growth);
+        Assert.InRange((_files.ReadBytes - read) / Block, 1, 4097);
     }
 
     [Theory]
@@ -548,6 +571,20 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(_sync.IsDiskFull, failure?.Contains("graft exec", StringComparison.Ordinal) == true);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_full_cluster_judges_a_deletion_by_its_stored_blocks(bool isSparse)
+    {
+        Write(_files.Root, isSparse ? new byte[Unit] : [1], "old");
+        await CommitAsync();
+        TreeBatch batch = _run.NewBatch();
+        batch.TryAddWrite(1, 0, "a line in a log"u8);
+        batch.TryAddDelete(TreePath.Of("r/old"));
+
+        Assert.Equal(!isSparse, _log.Machine.HasRoomFor(batch.Encode(1), isDiskFull: true));
+    }
+
     [Fact]
     public async Task The_trash_gives_way_at_the_limit_on_entries()
     {
@@ -605,6 +642,27 @@ public sealed partial class DirectorySyncTests
 
     private ModelInode WriteUnits(ModelInode directory, int units, string name) =>
         Write(directory, [.. Enumerable.Repeat((byte)1, units * Unit)], name);
+
+    private ModelInode WriteBlocks(string name, int count) =>
+        Write(_files.Root, [.. Enumerable.Repeat((byte)1, count * TreeBatch.BlockBytes)], name);
+
+    // Limits the tree to 100 blocks, and gives the trash two folders of 35 blocks each.
+    private async Task FillTrashBelowLimitAsync()
+    {
+        var limits = new TreeLimits { BytesMax = 100 * TreeBatch.BlockBytes };
+        await _log.DisposeAsync();
+        _log = await LocalPageLog.OpenAsync(_clock, limits);
+
+        // As with the real limit, a batch is smaller than the tenth that the trash leaves free.
+        _log.CommandBytesMax = 24 << 10;
+        TrashPolicy policy = _context.Trash with { FindUsage = () => _log.Machine.Usage };
+        _context = _context with { Tree = Tree, Limits = limits, Trash = policy };
+        await DirectoryImport.RunAsync(_context, await _log.BeginRunAsync(), [], CancellationToken.None);
+        await BeginRunAsync();
+        ModelInode[] files = [WriteBlocks("a", 35), WriteBlocks("b", 35)];
+        await CommitAsync();
+        await DeleteSlowlyAsync(files);
+    }
 
     // Gives the trash ten folders of one unit each.
     private async Task FillTrashAsync()
