@@ -47,6 +47,10 @@ internal sealed class BackupInput : IDisposable
         }
     }
 
+    /// <summary>Opens a file for reading. It may be a database that an application has open for writing.</summary>
+    internal static FileStream OpenShared(string path) =>
+        new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+
     /// <summary>Returns the action with which <see cref="TextSource"/> decrypts a dump.</summary>
     internal static Action<Stream, Stream> ForText(Invocation run, string name, CancellationToken cancellation) =>
         (source, target) =>
@@ -263,8 +267,7 @@ internal sealed class BackupInput : IDisposable
 
     private static Stream Open(string path)
     {
-        // The file may be a database that an application has open for writing.
-        var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        FileStream file = OpenShared(path);
         try
         {
             Span<byte> head = stackalloc byte[3];

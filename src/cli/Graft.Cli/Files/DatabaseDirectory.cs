@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Security.Cryptography;
+using Graft.Run.Supervisor;
 using Graft.Storage;
 
 namespace Graft.Cli;
@@ -147,12 +148,23 @@ internal sealed class DatabaseDirectory : IDisposable
         return hashes;
     }
 
-    /// <summary>Returns a file's SHA-256 in upper case.</summary>
+    /// <summary>Returns the SHA-256 of a file followed by its WAL, if it has one, in upper case.</summary>
+    /// <remarks>A restore includes the rows in a WAL, which the hash of the main file wouldn't reveal.</remarks>
     internal static string HashOf(string path)
     {
-        // The file may be a database that an application has open for writing.
-        using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
-        return Convert.ToHexString(SHA256.HashData(file));
+        string wal = PhysicalPath.Resolve(path) + "-wal";
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        byte[] buffer = new byte[1 << 16];
+        foreach (string part in File.Exists(wal) ? [path, wal] : (string[])[path])
+        {
+            using FileStream file = BackupInput.OpenShared(part);
+            for (int count; (count = file.Read(buffer)) > 0; )
+            {
+                hash.AppendData(buffer, 0, count);
+            }
+        }
+
+        return Convert.ToHexString(hash.GetHashAndReset());
     }
 
     /// <summary>Records that the directory is complete only with a database.</summary>

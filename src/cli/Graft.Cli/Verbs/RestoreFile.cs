@@ -186,7 +186,7 @@ internal static class RestoreFile
     private static bool IsCompressedDatabase(string path)
     {
         Span<byte> header = stackalloc byte[16];
-        using FileStream file = File.OpenRead(path);
+        using FileStream file = BackupInput.OpenShared(path);
         if (!FileTypeSniffer.IsGzip(header[..file.ReadAtLeast(header, header.Length, throwOnEndOfStream: false)]))
         {
             return false;
@@ -202,7 +202,7 @@ internal static class RestoreFile
     private static bool IsDatabase(string path)
     {
         Span<byte> header = stackalloc byte[16];
-        using FileStream file = File.OpenRead(path);
+        using FileStream file = BackupInput.OpenShared(path);
         return file.ReadAtLeast(header, header.Length, throwOnEndOfStream: false) == header.Length
             && header.SequenceEqual("SQLite format 3\0"u8);
     }

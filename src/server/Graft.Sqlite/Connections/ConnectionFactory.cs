@@ -9,7 +9,6 @@ internal sealed unsafe class ConnectionFactory : IDisposable
 {
     private const int ConfigureDefensive = 1010;
     private const int ConfigureNoLoadExtension = 1005;
-    private const int ConfigureNoCheckpointOnClose = 1006;
     private const int ConfigureTrustedSchema = 1017;
 
     private readonly SqliteLibrary _library;
@@ -154,7 +153,7 @@ internal sealed unsafe class ConnectionFactory : IDisposable
     internal SqliteConnection OpenToInspect(string path)
     {
         SqliteConnection connection = Open(path, OpenFlags.ReadWrite | OpenFlags.NoMutex, _readers);
-        _library.Configure(connection.Handle, ConfigureNoCheckpointOnClose, 1);
+        connection.DisableCheckpointOnClose();
         return connection;
     }
 
@@ -255,7 +254,7 @@ internal sealed unsafe class ConnectionFactory : IDisposable
             }
 
             _library.Configure(connection.Handle, ConfigureNoLoadExtension, 0);
-            _library.Configure(connection.Handle, ConfigureNoCheckpointOnClose, 1);
+            connection.DisableCheckpointOnClose();
             connection.Execute(FixedSettings.PragmasFor(_library));
             connection.Execute(_engine.ForeignKeys ? "PRAGMA foreign_keys=ON;" : "PRAGMA foreign_keys=OFF;");
             connection.Execute("PRAGMA wal_autocheckpoint=0;");

@@ -10,6 +10,11 @@ internal static class PageCheck
 {
     private const string Check = "quick_check";
 
+    // This deletes triggers too, because some are on views.
+    private const string DeleteViews =
+        "PRAGMA writable_schema=ON; DELETE FROM sqlite_master WHERE ifnull(rootpage, 0)=0; "
+        + "PRAGMA writable_schema=RESET";
+
     /// <summary>Returns a problem that SQLite's full check missed on this connection; null if there is none.</summary>
     /// <param name="connection">The database, with no open transaction. The file is not modified.</param>
     /// <param name="rules">The active rule set.</param>
@@ -56,7 +61,8 @@ internal static class PageCheck
                 second.Execute("PRAGMA journal_mode=MEMORY");
             }
 
-            second.Execute("BEGIN IMMEDIATE");
+            // On a read-only connection, BEGIN IMMEDIATE succeeds, and only the first write fails.
+            second.Execute($"BEGIN IMMEDIATE; {DeleteViews}");
         }
         catch (SqliteException exception)
             when (ResultCode.Primary(exception.Code) is ResultCode.ReadOnly or ResultCode.Busy)
@@ -64,7 +70,7 @@ internal static class PageCheck
             // The file is read-only or locked by another program, so check a copy.
             using SqliteConnection copy = first.OpenTemporary();
             DatabaseCopy.Copy(first, copy, CancellationToken.None);
-            copy.Execute("BEGIN");
+            copy.Execute($"BEGIN; {DeleteViews}");
             return FindInTransaction(copy, rules);
         }
 
@@ -82,15 +88,7 @@ internal static class PageCheck
         }
     }
 
-    private static string? FindInTransaction(SqliteConnection connection, SqlRules rules)
-    {
-        // This deletes triggers too, because some are on views.
-        connection.Execute(
-            "PRAGMA writable_schema=ON; DELETE FROM sqlite_master WHERE ifnull(rootpage, 0)=0; "
-                + "PRAGMA writable_schema=RESET"
-        );
-
-        // SQLite checks the pages before any row, so an incomplete check has covered them.
-        return IntegrityCheck.Verdict(connection, Check, rules: rules).Fault;
-    }
+    // SQLite checks the pages before any row, so an incomplete check has covered them.
+    private static string? FindInTransaction(SqliteConnection connection, SqlRules rules) =>
+        IntegrityCheck.Verdict(connection, Check, rules: rules).Fault;
 }

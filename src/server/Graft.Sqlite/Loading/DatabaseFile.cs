@@ -8,9 +8,7 @@ namespace Graft.Sqlite;
 /// A standalone SQLite file that no node manages, such as a backup or a database to be loaded into a cluster. Use from
 /// one thread at a time.
 /// </summary>
-/// <remarks>
-/// The data is only read. However, a WAL left by an application that exited early may be checkpointed into the file.
-/// </remarks>
+/// <remarks>The file, its WAL and its rollback journal are only read.</remarks>
 internal sealed class DatabaseFile : IDisposable
 {
     private const int ChunkBytes = 64 * 1024;
@@ -41,21 +39,11 @@ internal sealed class DatabaseFile : IDisposable
         SqliteConnection? connection = null;
         try
         {
-            // Open read-write although nothing is written: a read-only connection cannot recover a WAL.
-            connection = SqliteConnection.Open(
-                SqliteLibrary.Load(library),
-                Path.GetFullPath(path),
-                OpenFlags.ReadWrite | OpenFlags.NoMutex,
-                vfs: null
-            );
-
+            connection = SourceDatabase.Open(SqliteLibrary.Load(library), path);
             DjangoFunctions.Register(connection);
 
-            // Don't trust a foreign schema to call functions. The SELECT is the first read of the file.
-            connection.Execute(
-                "PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; PRAGMA busy_timeout=5000; "
-                    + "SELECT count(*) FROM sqlite_master"
-            );
+            // Don't trust a foreign schema to call functions. The SELECT parses the schema.
+            connection.Execute("PRAGMA trusted_schema=OFF; PRAGMA query_only=ON; SELECT count(*) FROM sqlite_master");
             return new DatabaseFile(connection);
         }
         catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)

@@ -6,17 +6,9 @@ namespace Graft.Sqlite;
 /// </summary>
 internal static class ExternalFile
 {
-    /// <summary>The suffixes of the files in which SQLite keeps transactions that aren't in the main file.</summary>
-    internal static readonly string[] JournalSuffixes = ["-wal", "-journal"];
-
-    /// <summary>Whether the main file alone may not be a committed state.</summary>
-    internal static bool HasJournal(string path) =>
-        Array.Exists(JournalSuffixes, suffix => new FileInfo(path + suffix) is { Exists: true, Length: > 0 });
-
     /// <summary>
     /// Copies the last committed state, with the same page size, journal mode and <c>auto_vacuum</c>.
     /// </summary>
-    /// <remarks>As on any first access, SQLite recovers the source from a journal that a crash has left.</remarks>
     /// <param name="path">The database, which a program may be using.</param>
     /// <param name="copy">The file to create.</param>
     /// <param name="library">The SQLite library, as in <see cref="SqliteOptions.Library"/>.</param>
@@ -25,20 +17,12 @@ internal static class ExternalFile
     {
         try
         {
-            using SqliteConnection source = Open(path, library, OpenFlags.ReadWrite);
+            using SqliteConnection source = SourceDatabase.Open(SqliteLibrary.Load(library), path);
 
             // The pragma starts the read transaction without parsing the schema.
-            source.Execute("PRAGMA busy_timeout=5000; BEGIN; PRAGMA schema_version");
+            source.Execute("BEGIN; PRAGMA schema_version");
             using SqliteConnection target = Open(copy, library, OpenFlags.ReadWrite | OpenFlags.Create);
             DatabaseCopy.Copy(source, target, CancellationToken.None);
-        }
-        catch (SqliteException failed)
-            when (ResultCode.Primary(failed.Code) is ResultCode.CannotOpen or ResultCode.ReadOnly && !HasJournal(path))
-        {
-            // SQLite can't open a WAL database in a read-only directory. Without a WAL, the file is complete.
-            using FileStream source = File.OpenRead(path);
-            using FileStream target = File.Create(copy);
-            source.CopyTo(target);
         }
         catch (Exception failed) when (failed is SqliteException or SqliteLibraryException)
         {

@@ -61,6 +61,18 @@ internal sealed unsafe class SqliteConnection : IDisposable
     /// <summary>SQLite's error message for the last failed call, and why a name in it was excluded.</summary>
     internal string Message => Extensions.Explain(SqliteLibrary.Text(Library.ErrorMessage(Handle)));
 
+    /// <summary>The full path from which SQLite derives the names of the WAL and the journal.</summary>
+    internal string FileName
+    {
+        get
+        {
+            fixed (byte* main = "main\0"u8)
+            {
+                return SqliteLibrary.Text(Library.DatabaseFileName(Handle, main));
+            }
+        }
+    }
+
     /// <summary>Whether no transaction is open.</summary>
     internal bool IsAutocommit => Library.GetAutocommit(Handle) != 0;
 
@@ -110,7 +122,13 @@ internal sealed unsafe class SqliteConnection : IDisposable
         // disable it.
         library.Configure(handle, ConfigureQuotedTextInQueries, 1);
         library.Configure(handle, ConfigureQuotedTextInSchema, 1);
-        return new SqliteConnection(library, handle, other => Open(library, other ?? path, flags, vfs), closed);
+        return new SqliteConnection(library, handle, OpenAnother, closed);
+
+        // A temporary database is writable even if this connection isn't.
+        SqliteConnection OpenAnother(string? other) =>
+            other is null
+                ? Open(library, path, flags, vfs)
+                : Open(library, other, (flags & ~OpenFlags.ReadOnly) | OpenFlags.ReadWrite, vfs);
     }
 
     /// <summary>Opens an empty in-memory database.</summary>
@@ -128,6 +146,9 @@ internal sealed unsafe class SqliteConnection : IDisposable
 
     /// <summary>Adds an action to those that run once the connection is closed.</summary>
     internal void AfterClose(Action action) => _closed += action;
+
+    /// <summary>Prevents SQLite from checkpointing and deleting the WAL if this connection closes last.</summary>
+    internal void DisableCheckpointOnClose() => Library.Configure(Handle, ConfigureNoCheckpointOnClose, 1);
 
     /// <summary>Closes the connection. All its statements must already be finalized.</summary>
     public void Dispose()
@@ -152,7 +173,7 @@ internal sealed unsafe class SqliteConnection : IDisposable
     {
         using SqliteConnection second = _openAnother(null);
         second.TimeZone = TimeZone;
-        Library.Configure(second.Handle, ConfigureNoCheckpointOnClose, 1);
+        second.DisableCheckpointOnClose();
         Library.Configure(second.Handle, ConfigureDefensive, 0);
         second.Execute($"PRAGMA trusted_schema={Scalar("PRAGMA trusted_schema")}");
         SetSecond(second);

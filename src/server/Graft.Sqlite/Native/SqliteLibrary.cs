@@ -20,6 +20,7 @@ internal sealed unsafe class SqliteLibrary
     internal readonly delegate* unmanaged[Cdecl]<nint, int> ExtendedErrorCode;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*> ErrorMessage;
     internal readonly delegate* unmanaged[Cdecl]<int, byte*> ErrorText;
+    internal readonly delegate* unmanaged[Cdecl]<nint, byte*, byte*> DatabaseFileName;
     internal readonly delegate* unmanaged[Cdecl]<nint, byte*, int, uint, nint*, byte**, int> PrepareV3;
     internal readonly delegate* unmanaged[Cdecl]<nint, int> Step;
     internal readonly delegate* unmanaged[Cdecl]<nint, int> Reset;
@@ -181,6 +182,7 @@ internal sealed unsafe class SqliteLibrary
         ExtendedErrorCode = (delegate* unmanaged[Cdecl]<nint, int>)Export("sqlite3_extended_errcode");
         ErrorMessage = (delegate* unmanaged[Cdecl]<nint, byte*>)Export("sqlite3_errmsg");
         ErrorText = (delegate* unmanaged[Cdecl]<int, byte*>)Export("sqlite3_errstr");
+        DatabaseFileName = (delegate* unmanaged[Cdecl]<nint, byte*, byte*>)Export("sqlite3_db_filename");
         PrepareV3 = (delegate* unmanaged[Cdecl]<nint, byte*, int, uint, nint*, byte**, int>)Export(
             "sqlite3_prepare_v3"
         );
