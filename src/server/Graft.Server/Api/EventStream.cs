@@ -105,7 +105,7 @@ internal sealed class EventStream(
             {
                 ["node"] = cluster.Node.Id.ToString(),
                 ["address"] = cluster.Address.ToString(),
-                ["version"] = HttpApi.Version,
+                ["version"] = RqliteVersion.Text,
             }
         );
         if (last.Length > 0 && !isKnown)

@@ -28,7 +28,7 @@ internal sealed class StatusReport(
         {
             ["build"] = new JsonObject
             {
-                ["version"] = HttpApi.Version,
+                ["version"] = RqliteVersion.Text,
                 ["graft_version"] = NodeHealthCollector.Version,
                 ["compiler"] = RuntimeInformation.FrameworkDescription,
             },
@@ -132,7 +132,7 @@ internal sealed class StatusReport(
             ["id"] = member.Id.ToString(),
             ["api_addr"] = address.Length > 0 ? $"{scheme}://{address}" : "",
             ["addr"] = address,
-            ["version"] = member.Id == cluster.Node.Id ? HttpApi.Version : "",
+            ["version"] = member.Id == cluster.Node.Id ? RqliteVersion.Text : "",
             ["voter"] = member.IsVoter,
             ["reachable"] = isReachable,
             ["leader"] = status.Leader == member.Id,

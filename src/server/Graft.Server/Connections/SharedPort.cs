@@ -116,6 +116,7 @@ internal sealed class SharedPort : INetwork, ICertificateSource
         {
             string response =
                 $"HTTP/1.1 {status}\r\nConnection: close\r\nContent-Type: text/plain\r\n"
+                + $"{RqliteVersion.Header}: {RqliteVersion.Text}\r\n"
                 + $"Content-Length: {text.Length}\r\n\r\n{text}";
             await context.Transport.Output.WriteAsync(Encoding.ASCII.GetBytes(response), cancellation);
 

@@ -563,6 +563,7 @@ public sealed partial class GraftServer : IAsyncDisposable
         client?.Begin();
         try
         {
+            context.Response.Headers[RqliteVersion.Header] = RqliteVersion.Text;
             DatabaseSelector.RemovePrefix(context.Request);
             DatabaseSelector.RemoveLoginPrefix(context.Request);
             _gate.Domain.AddSelector(context.Request);
@@ -584,6 +585,7 @@ public sealed partial class GraftServer : IAsyncDisposable
                 _gate.IsDraining && DrainResponses.IsRefused(context)
                     ? Failures.RejectAsync(context, "this node is stopping")
                 : Volatile.Read(ref _api) is { } api ? api.ServeAsync(context)
+                : relay.CanReplaceUpgrade(context.Request) ? StartupRelay.RequestPostAsync(context)
                 : StartupResponses.ServeAsync(context, Volatile.Read(ref _bootstrap) is { IsOver: false }, _console)
             );
         }

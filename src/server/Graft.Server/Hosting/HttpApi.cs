@@ -6,9 +6,6 @@ namespace Graft.Server;
 /// <summary>The HTTP API: routes requests to their handlers and turns failures into responses.</summary>
 internal sealed class HttpApi : IAsyncDisposable
 {
-    /// <summary>The rqlite API version, which rqlite clients may check, with a Graft suffix.</summary>
-    internal const string Version = "v10.2.7-graft";
-
     private readonly ServerOptions _options;
     private readonly RequestGate _gate;
     private readonly Route[] _routes;
@@ -53,7 +50,6 @@ internal sealed class HttpApi : IAsyncDisposable
 
     internal async Task ServeAsync(HttpContext context)
     {
-        context.Response.Headers["X-RQLITE-VERSION"] = Version;
         string host = context.Request.Host.Host;
         if (
             (

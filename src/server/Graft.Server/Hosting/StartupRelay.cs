@@ -20,7 +20,12 @@ internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetw
     /// <returns>False if this node must respond to the request itself.</returns>
     internal async ValueTask<bool> TryServeAsync(HttpContext context)
     {
-        if (!gate.IsStarting() || !MayForward(context.Request) || !gate.TryEnter(out bool isLate))
+        if (
+            !gate.IsStarting()
+            || !IsPostOfStream(context.Request)
+            || !MayForward(context.Request)
+            || !gate.TryEnter(out bool isLate)
+        )
         {
             return false;
         }
@@ -45,11 +50,24 @@ internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetw
         }
     }
 
+    /// <summary>Returns whether a request is the upgrade of a driver whose <c>POST</c> could be forwarded.</summary>
+    internal bool CanReplaceUpgrade(HttpRequest request) =>
+        _peers.Length > 0
+        && gate.IsStarting()
+        && request is { Path.Value: DriverPaths.Frames, Headers.Upgrade.Count: > 0 }
+        && MayForward(request);
+
+    /// <summary>Rejects an upgrade with the only status after which a driver sends this node a <c>POST</c>.</summary>
+    /// <remarks>After status 503, a driver that knows no other host would wait until this node has started.</remarks>
+    internal static Task RequestPostAsync(HttpContext context)
+    {
+        context.Response.StatusCode = StatusCodes.Status426UpgradeRequired;
+        return HttpText.WriteAsync(context, "this node is starting, and can forward only POST requests");
+    }
+
     public void Dispose() => _forwarder.Dispose();
 
-    // The other node authenticates the request, but sees neither the client's address, by which it throttles
-    // passwords, nor the headers and parameters that are checked here.
-    private bool MayForward(HttpRequest request) =>
+    private static bool IsPostOfStream(HttpRequest request) =>
         HttpMethods.IsPost(request.Method)
         && request.Path.Value
             is "/v2/pipeline"
@@ -59,8 +77,12 @@ internal sealed class StartupRelay(MembersFile? members, RequestGate gate, INetw
                 or "/v3-protobuf/cursor"
                 or "/v3-graft/pipeline"
                 or "/v3-graft/cursor"
-                or DriverPaths.Frames
-        && !request.QueryString.HasValue
+                or DriverPaths.Frames;
+
+    // The other node authenticates the request, but sees neither the client's address, by which it throttles
+    // passwords, nor the headers and parameters that are checked here.
+    private bool MayForward(HttpRequest request) =>
+        !request.QueryString.HasValue
         && !request.Headers.ContainsKey(HranaForwarder.ForwardedHeader)
         && request.Headers is { Origin.Count: 0, Cookie.Count: 0 }
         && (

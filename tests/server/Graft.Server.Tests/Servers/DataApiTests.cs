@@ -31,7 +31,7 @@ public sealed class DataApiTests : IAsyncLifetime
         );
         Assert.Equal("application/json", response.Content.Headers.ContentType?.MediaType);
         Assert.Equal(_server.Server.Address.ToString(), HttpCaller.Header(response, "X-RQLITE-SERVED-BY"));
-        Assert.Equal(HttpApi.Version, HttpCaller.Header(response, "X-RQLITE-VERSION"));
+        Assert.Equal(RqliteVersion.Text, HttpCaller.Header(response, "X-RQLITE-VERSION"));
         Assert.Equal(
             _server.Server.Node.Group().Applied.Value,
             ulong.Parse(HttpCaller.Header(response, "X-Graft-Index")!, CultureInfo.InvariantCulture)

@@ -94,9 +94,15 @@ public sealed class LimitTests : IAsyncLifetime
     {
         Assert.StartsWith("200 ", await Client.GetAsync("/db/query?q=SELECT+1"), StringComparison.Ordinal);
 
-        string response = await Client.GetAsync($"/db/query?q={new string('x', length)}");
+        using HttpResponseMessage response = await Client.SendAsync(
+            HttpMethod.Get,
+            $"/db/query?q={new string('x', length)}"
+        );
 
-        Assert.StartsWith("414 The URL exceeds the limit of 512 KiB", response, StringComparison.Ordinal);
+        string text = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
+        Assert.Equal(HttpStatusCode.RequestUriTooLong, response.StatusCode);
+        Assert.StartsWith("The URL exceeds the limit of 512 KiB", text, StringComparison.Ordinal);
+        Assert.Equal(RqliteVersion.Text, HttpCaller.Header(response, RqliteVersion.Header));
     }
 
     [Fact]

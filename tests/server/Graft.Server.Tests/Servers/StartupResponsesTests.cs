@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Graft.Network;
 using Graft.Pages;
@@ -103,6 +105,70 @@ public sealed class StartupResponsesTests
                 Response = { Body = response },
             };
             return await relay.TryServeAsync(context) ? Encoding.UTF8.GetString(response.ToArray()) : null;
+        }
+    }
+
+    [Theory]
+    [InlineData(true, "Bearer token", HttpStatusCode.UpgradeRequired)]
+    [InlineData(true, "Basic YTpi", HttpStatusCode.ServiceUnavailable)]
+    [InlineData(false, "Bearer token", HttpStatusCode.ServiceUnavailable)]
+    public async Task A_starting_node_identifies_itself_and_requests_a_POST_only_if_it_can_forward_it(
+        bool hasPeer,
+        string authorization,
+        HttpStatusCode expected
+    )
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        DirectoryInfo root = Directory.CreateTempSubdirectory("graft-starting-");
+        string data = root.CreateSubdirectory("data").FullName;
+        using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        string members = $"c1\nn1 {silent.LocalEndPoint}\n" + (hasPeer ? $"n2 {silent.LocalEndPoint}\n" : "");
+        await File.WriteAllTextAsync(Path.Join(data, "members"), members, token);
+        var address = new TaskCompletionSource<NodeAddress>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var paused = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var resume = new ManualResetEventSlim();
+        Task<TestServer> starting = Task.Run(
+            () =>
+                TestServer.StartAsync(
+                    options =>
+                    {
+                        options.DataDirectory = data;
+                        options.ConfigureNode += node => address.TrySetResult(node.Listen);
+                    },
+                    change: seams =>
+                        seams with
+                        {
+                            Machine = () =>
+                            {
+                                paused.TrySetResult();
+                                resume.Wait(token);
+                                return seams.Machine();
+                            },
+                        }
+                ),
+            token
+        );
+        try
+        {
+            await await Task.WhenAny(paused.Task, starting);
+            using var handler = new SocketsHttpHandler();
+            using var client = new HttpCaller(new Uri($"http://{await address.Task}"), handler);
+
+            using HttpResponseMessage response = await client.SendAsync(
+                HttpMethod.Get,
+                DriverPaths.Frames,
+                headers: [("Connection", "Upgrade"), ("Upgrade", "graft"), ("Authorization", authorization)]
+            );
+
+            Assert.Equal(expected, response.StatusCode);
+            Assert.Equal(RqliteVersion.Text, HttpCaller.Header(response, RqliteVersion.Header));
+        }
+        finally
+        {
+            resume.Set();
+            await (await starting).DisposeAsync();
+            root.Delete(recursive: true);
         }
     }
 
