@@ -140,8 +140,9 @@ internal sealed class ArchiveInput
     /// <param name="main">The result of <see cref="FindClusterAsync"/>.</param>
     /// <param name="time">The time of the restore point, if it has one.</param>
     /// <param name="cancellation">Canceled on Ctrl+C.</param>
+    /// <returns>The database, and the cluster's named databases if the user selected none.</returns>
     /// <exception cref="FailureException">The archive has no such database.</exception>
-    internal async Task<GroupSource> SelectDatabaseAsync(
+    internal async Task<(GroupSource Source, List<string> Omitted)> SelectDatabaseAsync(
         Invocation run,
         OpenArchive archive,
         GroupSource main,
@@ -153,7 +154,7 @@ internal sealed class ArchiveInput
         GroupId? id = DatabaseId.Read(run);
         if (id is not null || (main.Group != ProgramNode.Pages && run.Database is not (null or OwnDatabase.Name)))
         {
-            return await databases.SelectAsync(
+            GroupSource selected = await databases.SelectAsync(
                 run,
                 run.Selection.CheckedName ?? run.Selection.Text,
                 id,
@@ -161,35 +162,18 @@ internal sealed class ArchiveInput
                 hasEpoch: run.Typed.GetValue(EpochOption) is not null,
                 cancellation
             );
+            return (selected, []);
         }
 
-        if (
-            main.Group != ProgramNode.Pages
-            && run.Database is null
-            && Array.Exists(await databases.ListAsync(null, cancellation), static each => each.Drop is null)
-        )
+        List<string> omitted = run.IsDatabaseSelected
+            ? []
+            : (await databases.ListExistingAsync(cancellation)).ConvertAll(static each => each.Label);
+        if (main.Group != ProgramNode.Pages && run.Database is null && (run.IsDatabaseSelected || omitted.Count > 0))
         {
             archive.Selector = " --database default";
         }
 
-        return main;
-    }
-
-    /// <summary>Lists a cluster's archived named databases, or none if the user selected a database.</summary>
-    internal async Task<List<string>> FindOmittedAsync(
-        Invocation run,
-        OpenArchive archive,
-        ClusterId cluster,
-        CancellationToken cancellation
-    )
-    {
-        if (run.IsDatabaseSelected || DatabaseId.Read(run) is not null)
-        {
-            return [];
-        }
-
-        var databases = new ArchivedDatabases(archive, cluster);
-        return (await databases.ListExistingAsync(cancellation)).ConvertAll(static each => each.Label);
+        return (main, omitted);
     }
 
     /// <summary>Finds the database for a command that needs the SQL of the archived writes.</summary>
@@ -215,10 +199,16 @@ internal sealed class ArchiveInput
             );
         }
 
-        GroupLabels.ReportOmitted(run, await FindOmittedAsync(run, archive, main.Cluster, cancellation));
+        (GroupSource source, List<string> omitted) = await SelectDatabaseAsync(
+            run,
+            archive,
+            main,
+            time: null,
+            cancellation
+        );
+        GroupLabels.ReportOmitted(run, omitted);
 
         // An undo must not put the rows of a dropped database into its successor by accident.
-        GroupSource source = await SelectDatabaseAsync(run, archive, main, time: null, cancellation);
         bool isOther = group is not null && source.Group != group;
         return isOther && (run.Database is null || (source.Cluster == running && DatabaseId.Read(run) is null))
             ? throw Failure.Usage(

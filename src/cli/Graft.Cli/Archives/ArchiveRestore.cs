@@ -194,8 +194,9 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
                 throw Failure.Usage("--files requires the archive of a graft run application");
             }
 
+            (found, omitted) = await input.SelectDatabaseAsync(run, archive, found, request.Point.Time, cancellation);
+
             // Once the default database has tables, --all no longer treats the cluster as new, so refuse beforehand.
-            omitted = await input.FindOmittedAsync(run, archive, found.Cluster, cancellation);
             if (selection is null && omitted.Count > 0)
             {
                 throw new FailureException(
@@ -207,7 +208,6 @@ internal sealed class ArchiveRestore(RestoreRequest request, ArchiveInput input)
                 );
             }
 
-            found = await input.SelectDatabaseAsync(run, archive, found, request.Point.Time, cancellation);
             return await input.SelectEpochAsync(run, found, cancellation);
         });
         RestoredDatabase restored = await RestoredDatabase.WriteAsync(

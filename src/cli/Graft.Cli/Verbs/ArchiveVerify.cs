@@ -56,7 +56,7 @@ internal static class ArchiveVerify
                 GroupSource main = await input.FindClusterAsync(run, archive, cancellation);
                 if ((run.IsDatabaseSelected && !run.Typed.GetValue(all)) || input.DatabaseId.Read(run) is not null)
                 {
-                    GroupSource selected = await input.SelectDatabaseAsync(run, archive, main, null, cancellation);
+                    (GroupSource selected, _) = await input.SelectDatabaseAsync(run, archive, main, null, cancellation);
                     await VerifyAsync(run, archive, selected, ageMax, cancellation);
                     return 0;
                 }

@@ -210,7 +210,7 @@ public sealed class NamedRestoreTests : IDisposable
     }
 
     [Fact]
-    public async Task Suggested_restores_select_the_cluster_and_the_default_database()
+    public async Task One_listing_makes_suggested_restores_select_the_cluster_and_the_default_database()
     {
         ClusterId lost;
         await using (GraftServer first = await StartAsync("lost", _archive))
@@ -226,12 +226,14 @@ public sealed class NamedRestoreTests : IDisposable
         Invocation run = GraftProgram.Read(["archive", "verify", _archive], new TestTerminal().Terminal);
         CancellationToken token = TestContext.Current.CancellationToken;
         var input = new ArchiveInput();
-        using OpenArchive archive = input.Open(run, _archive);
+        using OpenArchive opened = input.Open(run, _archive);
+        using var store = new ListingRecorder(opened.Store);
+        using OpenArchive archive = opened with { Store = store };
 
-        GroupSource main = await input.FindClusterAsync(run, archive, token, lost);
-        await input.SelectDatabaseAsync(run, archive, main, time: null, token);
+        await input.FindSqlAsync(run, archive, token, lost);
 
         Assert.EndsWith($" --cluster-id {lost} --database default", archive.Arguments, StringComparison.Ordinal);
+        Assert.Single(store.Prefixes, DatabaseMarkerName.PrefixOf(lost, null));
     }
 
     [Fact]
@@ -721,6 +723,36 @@ public sealed class NamedRestoreTests : IDisposable
         GraftServer server = await GraftServer.StartAsync(options, TestContext.Current.CancellationToken);
         (_address, _databases) = ($"{server.Address}", server.Databases!.Find);
         return server;
+    }
+
+    private sealed class ListingRecorder(IArchiveStore inner) : IArchiveStore
+    {
+        public string Location => inner.Location;
+
+        internal List<string> Prefixes { get; } = [];
+
+        public Task<PutOutcome> PutAsync(string name, ReadOnlyMemory<byte> content, CancellationToken cancellation) =>
+            inner.PutAsync(name, content, cancellation);
+
+        public Task<ReadOnlyMemory<byte>> ReadAsync(
+            string name,
+            long offset,
+            int count,
+            CancellationToken cancellation
+        ) => inner.ReadAsync(name, offset, count, cancellation);
+
+        public Task<ObjectPage> ListAsync(string prefix, string after, CancellationToken cancellation)
+        {
+            Prefixes.Add(prefix);
+            return inner.ListAsync(prefix, after, cancellation);
+        }
+
+        public Task DeleteAsync(string name, CancellationToken cancellation) => inner.DeleteAsync(name, cancellation);
+
+        public void Dispose()
+        {
+            // The test owns the inner store.
+        }
     }
 
     // Blocks a command at its first report of a read from the archive, until an action has finished.
