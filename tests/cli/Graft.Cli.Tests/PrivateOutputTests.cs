@@ -61,4 +61,34 @@ public sealed class PrivateOutputTests
             }
         }
     }
+
+    [Theory]
+    [InlineData(null, Private)]
+    [InlineData(Public, Private)]
+    [InlineData(Shared, Shared)]
+    public async Task The_SQL_shell_leaves_no_output_file_world_readable(UnixFileMode? before, UnixFileMode after)
+    {
+        Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows has no file modes.");
+        if (!OperatingSystem.IsWindows())
+        {
+            using var scratch = new ScratchDirectory();
+            CancellationToken token = TestContext.Current.CancellationToken;
+            string path = scratch.PathOf("output");
+            if (before is { } mode)
+            {
+                await File.WriteAllTextAsync(path, "earlier results", token);
+                File.SetUnixFileMode(path, mode);
+            }
+
+            Invocation run = GraftProgram.Read(["sql"], new TestTerminal().Terminal);
+            await using var output = new ShellOutput(run.Terminal);
+
+            await output.RedirectAsync(run, path, isOnce: true);
+            await output.WriteAsync("row\n");
+            await output.EndAsync();
+
+            Assert.Equal(after, File.GetUnixFileMode(path));
+            Assert.Equal("row\n", await File.ReadAllTextAsync(path, token));
+        }
+    }
 }

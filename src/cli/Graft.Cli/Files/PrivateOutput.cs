@@ -2,7 +2,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Graft.Cli;
 
-/// <summary>Protects secrets and data that the shell redirects to a file, which is usually world-readable.</summary>
+/// <summary>Protects secrets and data that are redirected to a file, which is usually world-readable.</summary>
 internal static class PrivateOutput
 {
     private const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -12,7 +12,34 @@ internal static class PrivateOutput
     internal static void Restrict(Invocation run)
     {
         using SafeFileHandle? file = run.Terminal.OpenOutputFile();
-        if (file is null || OperatingSystem.IsWindows())
+        if (file is not null)
+        {
+            Restrict(run, file);
+        }
+    }
+
+    /// <summary>Creates a file that only its owner can read, or empties and restricts an existing one.</summary>
+    /// <remarks>Like a shell's redirection, this follows a symbolic link, and can open a pipe or a device.</remarks>
+    internal static StreamWriter Create(Invocation run, string path)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        var file = new FileStream(path, options);
+        if (file.SafeFileHandle.Type == FileHandleType.RegularFile)
+        {
+            Restrict(run, file.SafeFileHandle);
+        }
+
+        return new StreamWriter(file) { NewLine = "\n" };
+    }
+
+    private static void Restrict(Invocation run, SafeFileHandle file)
+    {
+        if (OperatingSystem.IsWindows())
         {
             return;
         }

@@ -30,12 +30,13 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
     }
 
     /// <summary>Redirects subsequent results.</summary>
+    /// <param name="run">The current invocation.</param>
     /// <param name="target">
     /// A file to overwrite, a <c>|</c> followed by a command to pipe to, or an empty string for the terminal.
     /// </param>
     /// <param name="isOnce">Whether to redirect only the next statement or command.</param>
     /// <exception cref="FailureException">The file can't be written.</exception>
-    internal async Task RedirectAsync(string target, bool isOnce)
+    internal async Task RedirectAsync(Invocation run, string target, bool isOnce)
     {
         await CloseAsync();
         _isOnce = isOnce;
@@ -44,7 +45,7 @@ internal sealed class ShellOutput(Terminal terminal) : IAsyncDisposable
             _redirect =
                 target.Length == 0 || target == "stdout" ? null
                 : target[0] == '|' ? Pipe(target[1..])
-                : new StreamWriter(target) { NewLine = "\n" };
+                : PrivateOutput.Create(run, target);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {

@@ -44,7 +44,7 @@ internal sealed partial class ShellSession
                 await output.WriteAsync(DotCommands.Help);
                 break;
             case ".output" or ".once":
-                await output.RedirectAsync(rest, isOnce: words[0] == ".once");
+                await output.RedirectAsync(_run, rest, isOnce: words[0] == ".once");
                 break;
             case ".print":
                 await output.WriteAsync($"{string.Join(' ', words.Skip(1))}\n");
