@@ -73,4 +73,14 @@ app.MapGet("/jobs", (IGraftSchedule schedule, CancellationToken cancellationToke
     schedule.ListAsync(cancellationToken)
 );
 
-await app.RunAsync();
+// Data Protection delays the web server's startup until it has read its keys from the cluster. ASP.NET Core throws if
+// the application is stopped during that wait.
+CancellationToken stopping = app.Lifetime.ApplicationStopping;
+try
+{
+    await app.RunAsync();
+}
+catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+{
+    await Console.Error.WriteLineAsync("The bakery was stopped before it had started. The log above has the details.");
+}

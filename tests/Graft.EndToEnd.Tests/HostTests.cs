@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Graft.NodeProcess;
 using Graft.Testing;
 
 namespace Graft.EndToEnd.Tests;
@@ -104,6 +105,29 @@ public sealed class HostTests : IAsyncDisposable
 
         Assert.Contains("The node was stopped before startup completed.", _process.Said, StringComparison.Ordinal);
         Assert.DoesNotContain("   at ", _process.Said, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Tier", "Long")]
+    public async Task Blocks_exits_with_a_message_if_stopped_while_it_waits_for_its_keys()
+    {
+        _process = ExampleProcess.Start(
+            "Blocks",
+            [
+                "--urls",
+                "http://127.0.0.1:0",
+                "--Books",
+                Path.Join(_root, "books.db"),
+                "--Graft:DataDirectory",
+                Path.Join(_root, "data"),
+            ]
+        );
+        await _process.ReadAsync("set the Found option to true", _bound.Token);
+
+        _process.Send(ProcessSignal.Terminate);
+
+        string said = await _process.AssertEndedAsync(1, _bound.Token);
+        Assert.DoesNotContain("Unhandled exception", said, StringComparison.Ordinal);
     }
 
     public async ValueTask DisposeAsync()
