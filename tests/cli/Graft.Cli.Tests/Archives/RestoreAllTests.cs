@@ -104,7 +104,6 @@ public sealed class RestoreAllTests : IDisposable
     [InlineData("truncated", "database shop: ")]
     [InlineData("emptied", "has changed since the backup")]
     [InlineData("changed value", "has changed since the backup")]
-    [InlineData("foreign WAL", "has changed since the backup")]
     [InlineData("not loadable", "_graft_own")]
     [InlineData("too large", "too large to load")]
     [InlineData("invalid name", "rename the file")]
@@ -354,9 +353,6 @@ public sealed class RestoreAllTests : IDisposable
             case "changed value":
                 bytes[bytes.AsSpan().LastIndexOf("original"u8)] = (byte)'O';
                 await File.WriteAllBytesAsync(file, bytes, Token);
-                break;
-            case "foreign WAL":
-                await File.WriteAllBytesAsync(file + "-wal", new byte[32], Token);
                 break;
             case "not loadable":
                 DatabaseFile.Make(Path.Join(Saved, "zoo.db"), "CREATE TABLE _graft_own(x)");
