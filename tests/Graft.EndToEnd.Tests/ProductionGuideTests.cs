@@ -187,7 +187,7 @@ public sealed partial class ProductionGuideTests : IDisposable
 
     private static string Query(string database, string token) =>
         $"""
-            curl -fsS --cacert /etc/graft/ca.pem -H "Authorization: Bearer $(cat {token})" \
+            curl --fail-with-body -sS --cacert /etc/graft/ca.pem -H "Authorization: Bearer $(cat {token})" \
               "https://10.0.0.2:8080/{database}db/query?q=SELECT+*+FROM+notes"
             """;
 

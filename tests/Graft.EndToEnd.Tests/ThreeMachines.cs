@@ -67,6 +67,9 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
 
     private CancellationToken Bound => _bound.Token;
 
+    private string Logs =>
+        string.Join('\n', _services.Select(static (service, machine) => $"Machine {machine + 1}:\n{service?.Said}"));
+
     public async ValueTask DisposeAsync()
     {
         foreach (ExampleProcess? service in _services)
@@ -170,7 +173,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         }
 
         (int ended, string said) = await RunAsync(machine, line);
-        Assert.True(ended == code, $"'{line}' ended with {ended}, not {code}:\n{said}\n{_services[machine]?.Said}");
+        Assert.True(ended == code, $"'{line}' ended with {ended}, not {code}:\n{said}\n{Logs}");
         return said;
     }
 
@@ -187,7 +190,7 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
         (_, string said) = await Poll.UntilAsync(
             () => RunAsync(machine, line),
             last => last.Code == code && last.Said.Contains(says, StringComparison.Ordinal),
-            () => $"Expected '{line}' to exit with {code}."
+            () => $"Expected '{line}' to exit with {code}.\n{Logs}"
         );
         return said;
     }
@@ -305,11 +308,11 @@ internal sealed partial class ThreeMachines : IAsyncDisposable
             Directory.CreateDirectory(PathOn(machine, "/etc/graft"));
             foreach (string file in Directory.GetFiles(PathOn(0, "/etc/graft")))
             {
+                // Like rsync, never show a partly written file to a node that is starting.
+                string copy = PathOn(machine, "/etc/copy");
                 string text = File.ReadAllText(file);
-                File.WriteAllText(
-                    PathOn(machine, $"/etc/graft/{Path.GetFileName(file)}"),
-                    text.Replace(PathOn(0, ""), PathOn(machine, ""), StringComparison.Ordinal)
-                );
+                File.WriteAllText(copy, text.Replace(PathOn(0, ""), PathOn(machine, ""), StringComparison.Ordinal));
+                File.Move(copy, PathOn(machine, $"/etc/graft/{Path.GetFileName(file)}"), overwrite: true);
             }
         }
     }
