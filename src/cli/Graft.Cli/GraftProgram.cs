@@ -74,20 +74,20 @@ internal static class GraftProgram
 
     /// <summary>Runs a command from within another command.</summary>
     /// <exception cref="FailureException">The command failed. The failure has not been printed.</exception>
-    internal static Task<int> RunWithinAsync(IReadOnlyList<string> typed, Terminal terminal)
+    internal static Task<int> RunWithinAsync(IReadOnlyList<string> typed, Terminal terminal, Settings inherited)
     {
         if (terminal.IsInputTerminal && terminal.In is TypedInput input)
         {
             terminal = terminal with { In = input.Blocking };
         }
 
-        return InvokeAsync(Parse(typed, NewGlobals(), terminal), typed, terminal, isNested: true);
+        return InvokeAsync(Parse(typed, NewGlobals(inherited), terminal), typed, terminal, isNested: true);
     }
 
     /// <summary>Parses a command line without running the command.</summary>
-    internal static Invocation Read(IReadOnlyList<string> typed, Terminal terminal)
+    internal static Invocation Read(IReadOnlyList<string> typed, Terminal terminal, Settings? inherited = null)
     {
-        var globals = NewGlobals();
+        var globals = NewGlobals(inherited);
         return new Invocation(Parse(typed, globals, terminal), globals, terminal);
     }
 
@@ -107,7 +107,13 @@ internal static class GraftProgram
             _ => TerminationTimeout,
         };
 
-    private static Globals NewGlobals() => new() { RunOther = RunWithinAsync, ReadOther = Read };
+    private static Globals NewGlobals(Settings? inherited = null) =>
+        new()
+        {
+            RunOther = RunWithinAsync,
+            ReadOther = Read,
+            Inherited = inherited,
+        };
 
     // Disable response files: an argument that starts with @ is ordinary SQL, not a file name.
     private static ParseResult Parse(IReadOnlyList<string> typed, Globals globals, Terminal terminal) =>

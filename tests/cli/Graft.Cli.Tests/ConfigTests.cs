@@ -24,6 +24,22 @@ public sealed class ConfigTests : IDisposable
         Assert.NotNull(run.ForTarget("127.0.0.1:1", isSameCluster: true).Tls);
     }
 
+    // A file is empty while it is rewritten, and a pipe is empty once it has been read. A joining node that lost its
+    // TLS settings in this way would retry forever.
+    [Fact]
+    public async Task A_command_keeps_its_settings_for_the_cluster_if_the_file_changes()
+    {
+        string path = Path.Join(_home, "node.yml");
+        await File.WriteAllTextAsync(path, "tls: true\n", TestContext.Current.CancellationToken);
+        Invocation run = GraftProgram.Read(["start", "--config", path], new TestTerminal().Terminal);
+
+        await File.WriteAllTextAsync(path, "", TestContext.Current.CancellationToken);
+        Assert.NotNull(run.ForTarget("127.0.0.1:1", isSameCluster: true).Tls);
+
+        File.Delete(path);
+        Assert.Equal(0, await run.RunOtherAsync(["help", "status"], TextWriter.Null));
+    }
+
     [Theory]
     [InlineData("true True TRUE yes Yes YES y Y on On ON", "1")]
     [InlineData("false False FALSE no No NO n N off Off OFF", "0")]

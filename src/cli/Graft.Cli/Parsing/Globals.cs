@@ -111,12 +111,16 @@ internal sealed class Globals
         };
 
     /// <summary>Runs another command, as the shell does. Set by the entry point, which knows all commands.</summary>
-    internal Func<IReadOnlyList<string>, Terminal, Task<int>> RunOther { get; init; } =
-        static (_, _) => throw new NotSupportedException();
+    internal Func<IReadOnlyList<string>, Terminal, Settings, Task<int>> RunOther { get; init; } =
+        static (_, _, _) => throw new NotSupportedException();
 
     /// <summary>Parses another command line without running the command.</summary>
-    internal Func<IReadOnlyList<string>, Terminal, Invocation> ReadOther { get; init; } =
-        static (_, _) => throw new NotSupportedException();
+    internal Func<IReadOnlyList<string>, Terminal, Settings?, Invocation> ReadOther { get; init; } =
+        static (_, _, _) => throw new NotSupportedException();
+
+    /// <summary>The settings of the command that derived this one for the same cluster, if any.</summary>
+    /// <remarks>Their files aren't read again, because one may be a pipe, or be empty while it is rewritten.</remarks>
+    internal Settings? Inherited { get; init; }
 
     /// <summary>The authentication and TLS options.</summary>
     internal LoginOptions Login { get; } = new();

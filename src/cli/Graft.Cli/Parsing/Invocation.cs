@@ -266,7 +266,8 @@ internal sealed class Invocation
                     BinaryOut = null,
                     Opened = opened.Enqueue,
                     Transaction = transaction,
-                }
+                },
+                Settings
             );
         }
         finally
@@ -305,7 +306,8 @@ internal sealed class Invocation
 
         return _globals.ReadOther(
             [Typed.CommandResult.Command.Name, isContext ? "--context" : "-c", target, .. flags, .. ConfigFlag],
-            isSameCluster ? _machine : _machine with { IgnoresDefaultLogin = !isContext }
+            isSameCluster ? _machine : _machine with { IgnoresDefaultLogin = !isContext },
+            isSameCluster ? Settings : null
         );
     }
 

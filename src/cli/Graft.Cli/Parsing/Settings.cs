@@ -68,12 +68,13 @@ internal sealed class Settings
 
         // For a command that edits the configuration file, the file or the context may not exist yet.
         bool isEdited = typed.CommandResult.Command.Name is VerbNames.UseContext or VerbNames.SetContext;
-        ImmutableArray<ConfigFile> files =
-        [
-            .. paths
-                .Where(path => (isNamed && !isEdited) || Path.Exists(path))
-                .Select(path => ConfigFile.Read(path, ConfigFiles.Show(path, terminal))),
-        ];
+        ImmutableArray<ConfigFile> files = globals.Inherited?.Files
+            ??
+            [
+                .. paths
+                    .Where(path => (isNamed && !isEdited) || Path.Exists(path))
+                    .Select(path => ConfigFile.Read(path, ConfigFiles.Show(path, terminal))),
+            ];
         return new Settings(
             terminal,
             files,
