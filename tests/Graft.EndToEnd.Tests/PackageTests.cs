@@ -115,7 +115,9 @@ public sealed class PackageTests : IDisposable
             start
             curl -sf -o /dev/null -d '["CREATE TABLE t(x)"]' $node/db/execute
             write &
-            dpkg -i /new.deb >/dev/null 2>&1
+            # The setup guide overwrites this file. An unattended upgrade fails if dpkg asks which version to keep.
+            echo GRAFT_LISTEN=10.0.0.1:8080 >/etc/default/graft
+            dpkg --no-force-confold --no-force-confdef -i /new.deb </dev/null >/dev/null 2>&1
             use_the_rest
             touch /root/enough
             wait $!
