@@ -56,6 +56,19 @@ public sealed class StateBackupTests : IDisposable
 
     [Fact]
     [Trait("Tier", "All")]
+    public async Task An_embedded_node_accepts_a_backup_of_everything_and_refuses_commands_that_need_HTTP()
+    {
+        await using GraftNode node = await StartAsync(OptionsOf("node"), new Blob());
+
+        TestTerminal all = await NewTerminal().ExpectAsync(0, "backup", "--all", BackupFile, "-c", $"{node.Address}");
+        TestTerminal snapshot = await NewTerminal().ExpectAsync(1, "snapshot", "now", "-c", $"{node.Address}");
+
+        Assert.Contains($"1 group of cluster {node.Cluster}", all.Out, StringComparison.Ordinal);
+        Assert.Contains("is embedded in an application", snapshot.Talk, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
     public async Task An_encrypted_backup_is_restored_only_with_its_key()
     {
         await File.WriteAllTextAsync(PathOf("key"), new string('1', 64), Cancellation);

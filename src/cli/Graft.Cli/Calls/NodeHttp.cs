@@ -14,6 +14,8 @@ internal sealed class NodeHttp : IDisposable
     /// <summary>The value of <c>X-Graft-Outcome</c> for a request that had no effect.</summary>
     internal const string Rejected = "rejected";
 
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
+
     private readonly Invocation _run;
     private readonly HttpClient _http;
     private readonly HttpLogin _login;
@@ -141,7 +143,15 @@ internal sealed class NodeHttp : IDisposable
         }
         catch (Exception broken) when (broken is HttpRequestException or IOException)
         {
-            throw new FailureException(Broken(broken, outcome));
+            throw new FailureException(
+                await IsEmbeddedAsync(cancellation)
+                    ? new Failure(FailureCode.Error, "this command needs a node of graft start or graft run")
+                    {
+                        Facts = [$"{Node} is embedded in an application, and serves no HTTP"],
+                        Outcome = method == HttpMethod.Get ? Outcome.None : Outcome.NotApplied,
+                    }
+                    : Broken(broken, outcome)
+            );
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -208,6 +218,21 @@ internal sealed class NodeHttp : IDisposable
         )
             ? index
             : null;
+
+    // An embedded node closes an HTTP connection without a response. Only a server reports its authentication.
+    private async Task<bool> IsEmbeddedAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            TimeSpan timeout = _run.TimeoutAtMost(ProbeTimeout);
+            NodeReport report = await NodeReport.QueryAsync(_run, Node, timeout, isMeasured: false, cancellation);
+            return AccessRules.Authentication.Text(report.Vitals) is null;
+        }
+        catch (FailureException)
+        {
+            return false;
+        }
+    }
 
     private static bool IsRefusal(HttpResponseMessage response) =>
         response.StatusCode == HttpStatusCode.BadRequest

@@ -54,7 +54,9 @@ internal static class TargetResolver
         if (isAll)
         {
             return new(
-                await HasApplicationAsync(root, cancellation) ? TargetKind.Application : TargetKind.Cluster,
+                await HasStateMachineAsync(root, cancellation) ? TargetKind.StateMachine
+                    : await HasApplicationAsync(root, cancellation) ? TargetKind.Application
+                    : TargetKind.Cluster,
                 root
             );
         }
