@@ -110,8 +110,8 @@ internal static class UpgradeSteps
         ),
         new(
             "Unmodified applications",
-            "on an upgraded standby, graft exec fails without -q, and a text file replaces each database. Check your "
-                + "cron jobs",
+            "on a standby, the new graft exec fails without -q, and an upgraded node replaces each database with a "
+                + "text file. Check your cron jobs",
             static seen =>
                 seen.Older.Any(static each => each.Vitals.Program.Length > 0) ? "the cluster runs an application" : null
         ),
