@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using Graft.Network;
@@ -31,6 +32,38 @@ public sealed class NodeHttpTests
         Assert.Equal(isUnknown, failure.Code == FailureCode.UnknownOutcome);
         Assert.False(isUnknown && failure.IsRetryable);
         Assert.EndsWith("{not JSON", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task A_broken_connection_to_a_running_server_leaves_a_write_unknown()
+    {
+        CancellationToken token = TestContext.Current.CancellationToken;
+        using var scratch = new ScratchDirectory();
+        var options = new ServerOptions
+        {
+            DataDirectory = scratch.PathOf("node"),
+            Listen = new NodeAddress("127.0.0.1", 0),
+            Found = true,
+            ConfigureNode = static node => (node.SegmentBytes, node.LogCacheBytes) = (5 << 20, 9 << 20),
+        };
+        await using GraftServer server = await GraftServer.StartAsync(options, token);
+        await new TestTerminal().ExpectAsync(0, "database", "create", "shop", "-c", $"{server.Address}");
+        Invocation run = GraftProgram.Read(["status", "-c", $"{server.Address}"], new TestTerminal().ForRealCluster);
+
+        foreach (string? database in (string?[])[null, "shop"])
+        {
+            var upload = new Pipe();
+            await upload.Writer.CompleteAsync(new IOException("The connection was reset."));
+            using var body = new StreamContent(upload.Reader.AsStream());
+            using var http = new NodeHttp(run.ForDatabase(database), [server.Address]);
+
+            FailureException lost = await Assert.ThrowsAsync<FailureException>(() =>
+                http.SendAsync(HttpMethod.Post, "db/load", body, token)
+            );
+
+            Assert.Equal((FailureCode.UnknownOutcome, Outcome.Unknown), (lost.Failure.Code, lost.Failure.Outcome));
+        }
     }
 
     [Fact]

@@ -219,14 +219,15 @@ internal sealed class NodeHttp : IDisposable
             ? index
             : null;
 
-    // An embedded node closes an HTTP connection without a response. Only a server reports its authentication.
+    // An embedded node closes an HTTP connection without a response. A server's report has the size of
+    // its log, or no version while it starts.
     private async Task<bool> IsEmbeddedAsync(CancellationToken cancellation)
     {
         try
         {
             TimeSpan timeout = _run.TimeoutAtMost(ProbeTimeout);
             NodeReport report = await NodeReport.QueryAsync(_run, Node, timeout, isMeasured: false, cancellation);
-            return AccessRules.Authentication.Text(report.Vitals) is null;
+            return report.Vitals is { Version.Length: > 0, LogBytes: null };
         }
         catch (FailureException)
         {
