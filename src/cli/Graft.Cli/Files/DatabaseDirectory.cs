@@ -155,7 +155,19 @@ internal sealed class DatabaseDirectory : IDisposable
         string wal = PhysicalPath.Resolve(path) + "-wal";
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         byte[] buffer = new byte[1 << 16];
-        foreach (string part in File.Exists(wal) ? [path, wal] : (string[])[path])
+        Append(path);
+        try
+        {
+            Append(wal);
+        }
+        catch (FileNotFoundException)
+        {
+            // An application that uses the database deletes the WAL whenever it closes its last connection.
+        }
+
+        return Convert.ToHexString(hash.GetHashAndReset());
+
+        void Append(string part)
         {
             using FileStream file = BackupInput.OpenShared(part);
             for (int count; (count = file.Read(buffer)) > 0; )
@@ -163,8 +175,6 @@ internal sealed class DatabaseDirectory : IDisposable
                 hash.AppendData(buffer, 0, count);
             }
         }
-
-        return Convert.ToHexString(hash.GetHashAndReset());
     }
 
     /// <summary>Records that the directory is complete only with a database.</summary>
