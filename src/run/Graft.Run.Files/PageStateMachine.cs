@@ -54,10 +54,14 @@ internal sealed class PageStateMachine(PageOptions options, TimeProvider time)
         _replica is TreeReplica tree && _space is { } space && (space.IsShortOf(tree.PartsBytes) || space.IsWaiting);
 
     /// <inheritdoc cref="TrashPolicy.FindUsage"/>
+    /// <remarks>The limit on bytes doesn't count the pages of databases.</remarks>
     internal (long Stored, long Capacity) Usage =>
         (
             ((IDiskStateMachine)this).StateBytes,
-            Math.Min(_account?.StateBytesMax ?? long.MaxValue, options.Limits.BytesMax)
+            Math.Min(
+                _account?.StateBytesMax ?? long.MaxValue,
+                options.Limits.BytesMax + ((_replica as TreeReplica)?.DatabaseBytes ?? 0)
+            )
         );
 
     bool IDiskStateMachine.IsUnreadOnFollowers => true;

@@ -82,7 +82,10 @@ internal sealed class TreeReplica : IPageReplica
     internal long PartsBytes => Volatile.Read(ref _partsBytes);
 
     /// <summary>The size of a snapshot once the incomplete transactions have committed. Thread-safe.</summary>
-    internal long StateBytes => Volatile.Read(ref _blockBytes) + _view.DatabaseBytes + PartsBytes;
+    internal long StateBytes => Volatile.Read(ref _blockBytes) + DatabaseBytes + PartsBytes;
+
+    /// <summary>The size of the committed databases. Thread-safe.</summary>
+    internal long DatabaseBytes => _view.DatabaseBytes;
 
     /// <inheritdoc cref="PageStore.ReclaimableBytes"/>
     internal long ReclaimableBytes => _store.ReclaimableBytes;

@@ -191,6 +191,19 @@ public sealed partial class DirectorySyncTests
         Assert.Equal(["r/b"], ListTrash());
     }
 
+    [Fact]
+    public async Task A_database_leaves_the_space_below_the_limit_on_bytes_to_the_files()
+    {
+        await FillTrashBelowLimitAsync();
+        (long Stored, long Capacity) before = _log.Machine.Usage;
+
+        await AddDatabaseAsync("app.db");
+
+        (long stored, long capacity) = _log.Machine.Usage;
+        Assert.True(stored > before.Stored);
+        Assert.Equal(before.Capacity - before.Stored, capacity - stored);
+    }
+
     [Theory]
     // The disk has space for 4 units, and the trash has 10.
     [InlineData(1, 8, 6)]
