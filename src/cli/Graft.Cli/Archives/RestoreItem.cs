@@ -30,11 +30,15 @@ internal sealed record RestoreItem(string Name, string Path, string Content)
     /// <summary>The origin and the accounts that an encrypted backup has recorded.</summary>
     internal SavedDatabase? Saved { get; private init; }
 
+    /// <summary>The size of the copy to upload; null until the preflight has made one.</summary>
+    /// <remarks>The file's own size omits a WAL, and is unrelated if the file is a dump or compressed.</remarks>
+    internal long? UploadBytes { get; init; }
+
     private AccountSource Accounts { get; init; }
 
     internal bool IsDefault => DatabaseNames.IsDefault(Name);
 
-    internal long Bytes => new FileInfo(Path).Length;
+    internal long Bytes => UploadBytes ?? new FileInfo(Path).Length;
 
     /// <summary>The request ID for the creation. The cluster stores it, and so recognizes a repeated restore.</summary>
     internal string Request => $"restore {Name} {Content}";

@@ -10,9 +10,6 @@ internal sealed class RestoreSpace
 
     private RestoreSpace((string Name, long Needed, long? Available, bool IsVoter)[] nodes) => _nodes = nodes;
 
-    /// <summary>The reports of the nodes that have responded, for other checks.</summary>
-    internal (string Name, NodeVitals Vitals)[] Reports { get; private set; } = [];
-
     /// <summary>Queries the nodes. A node that doesn't report its space causes a warning.</summary>
     /// <param name="run">The current invocation.</param>
     /// <param name="connection">The connection to the cluster.</param>
@@ -26,13 +23,35 @@ internal sealed class RestoreSpace
         long bytes,
         long? applicationBytes,
         CancellationToken cancellation
+    ) => Check(run, await QueryNodesAsync(run, connection, cancellation), bytes, applicationBytes);
+
+    /// <summary>Queries the nodes that store data. The report of a node that doesn't respond is empty.</summary>
+    internal static async Task<(string Name, NodeVitals Vitals, bool IsVoter)[]> QueryNodesAsync(
+        Invocation run,
+        Connection connection,
+        CancellationToken cancellation
     )
     {
         MembersView view = await connection.ListMembersAsync(cancellation);
-        (string Name, NodeVitals Vitals, bool IsVoter)[] nodes = await Task.WhenAll(
-            view.Members.Where(static each => !each.Member.IsWitness).Select(MeasureAsync)
-        );
-        RestoreSpace space = Evaluate(
+        return await Task.WhenAll(view.Members.Where(static each => !each.Member.IsWitness).Select(MeasureAsync));
+
+        async Task<(string, NodeVitals, bool)> MeasureAsync(MemberView member)
+        {
+            NodeVitals vitals = await QueryAsync(run, member.Address, cancellation);
+            string name = member.Name.Length > 0 ? member.Name : $"{member.Member.Id}";
+            return (name, vitals, member.Member.IsVoter);
+        }
+    }
+
+    /// <summary>Like <see cref="CheckAsync"/>, for the result of <see cref="QueryNodesAsync"/>.</summary>
+    /// <exception cref="FailureException">A voter has too little space.</exception>
+    internal static RestoreSpace Check(
+        Invocation run,
+        (string Name, NodeVitals Vitals, bool IsVoter)[] nodes,
+        long bytes,
+        long? applicationBytes
+    ) =>
+        Evaluate(
             run,
             bytes,
             [
@@ -45,16 +64,6 @@ internal sealed class RestoreSpace
                 ),
             ]
         );
-        space.Reports = [.. from node in nodes where node.Vitals.Version.Length > 0 select (node.Name, node.Vitals)];
-        return space;
-
-        async Task<(string, NodeVitals, bool)> MeasureAsync(MemberView member)
-        {
-            NodeVitals vitals = await QueryAsync(run, member.Address, cancellation);
-            string name = member.Name.Length > 0 ? member.Name : $"{member.Member.Id}";
-            return (name, vitals, member.Member.IsVoter);
-        }
-    }
 
     /// <summary>Checks the nodes' figures. A learner only causes a warning, because commits don't need it.</summary>
     /// <exception cref="FailureException">A voter has too little space.</exception>

@@ -236,7 +236,7 @@ internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archiv
                 json.WriteStartObject();
                 json.WriteString("name", item.Name);
                 json.WriteString("action", ActionFor(item));
-                json.WriteNumber("bytes", item.Bytes);
+                json.WriteNumber("bytes", BytesOf(item));
                 json.WriteEndObject();
             }
 
@@ -251,7 +251,9 @@ internal sealed class NamedRestore(RestoreRequest request, ArchiveRestore archiv
         await run.Terminal.PrintAsync(run.IsJson ? document : text);
         return null;
 
-        string LineFor(RestoreItem item) => $"  {ActionFor(item)} {item.Name}, {Words.Bytes(item.Bytes)}\n";
+        string LineFor(RestoreItem item) => $"  {ActionFor(item)} {item.Name}, {Words.Bytes(BytesOf(item))}\n";
+
+        long BytesOf(RestoreItem item) => (ready.Find(each => each.Name == item.Name) ?? item).Bytes;
 
         string ActionFor(RestoreItem item) =>
             !remaining.Contains(item) ? "skip"

@@ -1,4 +1,5 @@
 using Graft.Consensus;
+using Graft.Network;
 using Graft.Sqlite;
 
 namespace Graft.Cli;
@@ -56,10 +57,16 @@ internal sealed class RestorePreflight
     {
         ClusterCapacity capacity = await DatabaseCalls.QueryCapacityAsync(run, cancellation);
         CheckCreations(items.FindAll(each => each.FindIn(present) is null), present, capacity);
-        long bytes = items.Sum(static each => each.Bytes);
-        RestoreSpace space = await RestoreSpace.CheckAsync(run, connection, bytes, null, cancellation);
+        (string Name, NodeVitals Vitals, bool IsVoter)[] nodes = await RestoreSpace.QueryNodesAsync(
+            run,
+            connection,
+            cancellation
+        );
         ExtensionSet local = ExtensionFlag.Load(run);
-        var extensions = new RestoreExtensions(capacity.Extensions, space.Reports);
+        var extensions = new RestoreExtensions(
+            capacity.Extensions,
+            [.. from node in nodes where node.Vitals.Version.Length > 0 select (node.Name, node.Vitals)]
+        );
         RestoreTarget main = await RestoreTarget.QueryAsync(run, connection, false, false, cancellation);
         var preflight = new RestorePreflight(run, capacity, extensions, local, main);
         List<RestoreItem> ready = [];
@@ -76,6 +83,7 @@ internal sealed class RestorePreflight
             }
         }
 
+        RestoreSpace space = RestoreSpace.Check(run, nodes, ready.Sum(static each => each.Bytes), null);
         preflight._warnings.ForEach(run.Warn);
         return (ready, space);
     }
@@ -125,6 +133,13 @@ internal sealed class RestorePreflight
         CancellationToken cancellation
     )
     {
+        using var scratch = new ScratchDirectory();
+        RestoreTarget target = existing is null ? _created : await QueryAsync(existing, cancellation);
+        ExtensionSet local = _local.WithAll(
+            (item.Archived?.Metadata ?? item.Settings.Values).Extensions ?? target.Extensions
+        );
+        LocalDatabase source = RestoreFile.Read(item.Path, scratch, _run, SqlTimeZone.Utc, local, out _);
+        item = item with { UploadBytes = source.Bytes };
         if (item.Bytes > _capacity.LoadBytesMax)
         {
             throw new FailureException(
@@ -136,12 +151,6 @@ internal sealed class RestorePreflight
             );
         }
 
-        using var scratch = new ScratchDirectory();
-        RestoreTarget target = existing is null ? _created : await QueryAsync(existing, cancellation);
-        ExtensionSet local = _local.WithAll(
-            (item.Archived?.Metadata ?? item.Settings.Values).Extensions ?? target.Extensions
-        );
-        LocalDatabase source = RestoreFile.Read(item.Path, scratch, _run, SqlTimeZone.Utc, local, out _);
         if (
             item.Archived is null
             && item.Settings.Values.Extensions is null

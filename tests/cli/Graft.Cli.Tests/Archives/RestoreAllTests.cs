@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Graft.Network;
 using Graft.Server;
 using Graft.Sqlite;
@@ -142,6 +143,37 @@ public sealed class RestoreAllTests : IDisposable
         Assert.Equal((realCode, real.Talk), (dryCode, dry.Talk));
         Assert.Equal(before, SettingsOf(server));
         Assert.Equal("0", await ReadAsync("default", "SELECT count(*) FROM sqlite_master WHERE name = 't'"));
+    }
+
+    [Theory]
+    [InlineData("WAL")]
+    [InlineData("dump")]
+    public async Task A_small_file_with_too_much_data_is_refused_before_its_database_is_created(string form)
+    {
+        string file = WriteSmallFile(form, blobBytes: 2_000_000);
+        await using GraftServer server = await StartTargetAsync("too large");
+
+        TestTerminal refused = await ExpectAsync(FailureCode.Refused, "restore", file, "--as", "copy");
+
+        Assert.Contains("too large to load", refused.Talk, StringComparison.Ordinal);
+        Assert.Null(server.Databases!.Find("copy"));
+    }
+
+    [Theory]
+    [InlineData("WAL")]
+    [InlineData("dump")]
+    public async Task The_plan_counts_the_data_of_a_file_rather_than_its_length(string form)
+    {
+        string file = WriteSmallFile(form, blobBytes: 500_000);
+        await using GraftServer server = await StartAsync("new");
+
+        TestTerminal dry = await RunAsync("restore", file, "--as", "copy", "--dry-run", "--json");
+
+        using var plan = JsonDocument.Parse(dry.Out);
+        long bytes = plan.RootElement.GetProperty("databases")[0].GetProperty("bytes").GetInt64();
+        long needed = plan.RootElement.GetProperty("disks")[0].GetProperty("neededBytes").GetInt64();
+        Assert.InRange(bytes, 500_000, 520_000);
+        Assert.InRange(needed, 3 * bytes, 5 * bytes);
     }
 
     [Fact]
@@ -337,6 +369,29 @@ public sealed class RestoreAllTests : IDisposable
                 )
                 .Order(StringComparer.Ordinal),
         ];
+
+    private string WriteSmallFile(string form, int blobBytes)
+    {
+        string file = _scratch.PathOf("small");
+        string sql = string.Create(CultureInfo.InvariantCulture, $"CREATE TABLE t AS SELECT randomblob({blobBytes});");
+        if (form == "dump")
+        {
+            File.WriteAllText(file, sql);
+            return file;
+        }
+
+        using SqliteConnection program = SqliteConnection.Open(
+            SqliteLibrary.Load(null),
+            file,
+            OpenFlags.ReadWrite | OpenFlags.Create | OpenFlags.NoMutex,
+            vfs: null
+        );
+        program.DisableCheckpointOnClose();
+
+        // Writing the same pages twice makes the WAL larger than the database.
+        program.Execute($"PRAGMA journal_mode=WAL; PRAGMA wal_autocheckpoint=0; {sql} DROP TABLE t; {sql}");
+        return file;
+    }
 
     private async Task BreakBackupAsync(string problem)
     {
