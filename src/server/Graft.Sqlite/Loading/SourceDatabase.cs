@@ -7,6 +7,8 @@ namespace Graft.Sqlite;
 /// A read-write connection rolls back a hot journal, and checkpoints and deletes the WAL if it closes last. A read-only
 /// connection does neither, but can't delete the <c>-wal</c> and <c>-shm</c> files that it creates, and those could
 /// lock out a program that runs as another user. So the connection is read-only exactly if sidecar files exist.
+/// If a program only opens the database afterwards, and closes it first, this connection runs the checkpoint that the
+/// program would have run. Disabling that checkpoint would also keep the sidecars (sqlite3WalClose in wal.c).
 /// </remarks>
 internal static class SourceDatabase
 {
