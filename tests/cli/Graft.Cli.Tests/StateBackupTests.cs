@@ -126,6 +126,29 @@ public sealed class StateBackupTests : IDisposable
         Assert.Equal((0, 1), (unconfirmed, counted));
     }
 
+    [Fact]
+    [Trait("Tier", "All")]
+    public async Task An_embedded_node_reports_its_last_backup_after_a_restart()
+    {
+        DateTimeOffset? recorded;
+        await using (GraftNode node = await StartAsync(OptionsOf("node"), new Blob()))
+        {
+            await NewTerminal().ExpectAsync(0, "backup", BackupFile, "-c", $"{node.Address}");
+            recorded = await ReadLastBackupAsync(node);
+        }
+
+        await using GraftNode restarted = await StartAsync(OptionsOf("node"), new Blob());
+
+        Assert.NotNull(recorded);
+        Assert.Equal(recorded, await ReadLastBackupAsync(restarted));
+
+        static async Task<DateTimeOffset?> ReadLastBackupAsync(GraftNode member)
+        {
+            Invocation run = GraftProgram.Read(["status", "-c", $"{member.Address}"], NewTerminal().ForRealCluster);
+            return (await NodeReport.QueryAsync(run, member.Address, run.Timeout, false, Cancellation)).Vitals.BackupAt;
+        }
+    }
+
     /// <summary>The fixture is a backup of the Counter example, whose snapshot is its total in JSON.</summary>
     [Theory]
     [InlineData("0.3.0", "3")]

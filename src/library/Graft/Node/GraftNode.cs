@@ -78,7 +78,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         _priorities = new LeaderPlacement(runtime, network.Endpoint, options);
         Results = new ResultComparison(runtime, network.Endpoint, stopping);
         var files = new FileFacts(runtime, options, seams);
-        _reports = new MemberReports(runtime, network, _transport, seams.Vitals)
+        _reports = new MemberReports(runtime, network, _transport, options.DataDirectory, seams.Vitals)
         {
             OnNotification = seams.Told,
             OwnName = () => Name,

@@ -13,17 +13,19 @@ internal sealed class MemberReports
     private readonly NodeNetwork _network;
     private readonly INetwork _transport;
 
-    // The time of the last backup since this node started, or zero.
-    private long _backupTicks;
+    // Null if the application provides the report, because a server keeps this file itself.
+    private readonly LastBackupFile? _lastBackup;
 
     /// <param name="runtime">The node's groups.</param>
     /// <param name="network">The node's network layer.</param>
     /// <param name="transport">Provides the node's certificate.</param>
+    /// <param name="directory">The data directory, or null if the node has none.</param>
     /// <param name="vitals">The application's health report for this node, or null to use the default.</param>
     internal MemberReports(
         NodeRuntime runtime,
         NodeNetwork network,
         INetwork transport,
+        string? directory,
         Func<ValueTask<NodeVitals>>? vitals
     )
     {
@@ -37,7 +39,12 @@ internal sealed class MemberReports
             own = VersionRules.AddRefused(own, network.OlderMembers);
             return await Supplement!(await addresses.AddAsync(runtime.Fitness.Describe(WithDisk(WithGroups(own)))));
         };
-        runtime.Callbacks.BackedUp += () => Volatile.Write(ref _backupTicks, runtime.Clock.WallTicks);
+        if (vitals is null)
+        {
+            var lastBackup = new LastBackupFile(directory);
+            runtime.Callbacks.BackedUp += () => lastBackup.Set(runtime.Clock.Time.GetUtcNow());
+            _lastBackup = lastBackup;
+        }
     }
 
     /// <summary>Returns this node's health report.</summary>
@@ -149,9 +156,7 @@ internal sealed class MemberReports
             Version = typeof(GraftNode).Assembly.GetName().Version?.ToString(3) ?? "",
             Repair = _runtime.DescribeRepairs(),
             Clock = DateTimeOffset.UnixEpoch.AddTicks(_runtime.Clock.WallTicks),
-            BackupAt = Volatile.Read(ref _backupTicks) is > 0 and long ticks
-                ? DateTimeOffset.UnixEpoch.AddTicks(ticks)
-                : null,
+            BackupAt = _lastBackup?.At,
             CertificateExpires = _transport.CertificateExpires,
             AddressConflict = _network.AddressConflict,
         };

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Graft.Server;
+namespace Graft;
 
 /// <summary>
 /// Records when this node last served a full backup or was notified of one. The time is stored in a file in the data
