@@ -52,7 +52,8 @@ internal static class UpgradeSteps
         new(
             "Select what to back up",
             "graft backup, graft restore and graft archive verify now fail if they omit data. "
-                + "In your scripts, add --all or select a database",
+                + "In your scripts, select a database or add --all. For graft backup --all, the permission read isn't "
+                + "enough: the user needs the permission backup",
             static seen =>
                 seen.Cluster.HasNamedDatabases ? "the cluster has named databases"
                 : seen.Older.Any(static each => each.Vitals.ProgramRoots.Length > 0) ? "the cluster replicates files"
