@@ -14,8 +14,6 @@ internal sealed class NodeHttp : IDisposable
     /// <summary>The value of <c>X-Graft-Outcome</c> for a request that had no effect.</summary>
     internal const string Rejected = "rejected";
 
-    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
-
     private readonly Invocation _run;
     private readonly HttpClient _http;
     private readonly HttpLogin _login;
@@ -223,16 +221,8 @@ internal sealed class NodeHttp : IDisposable
     // its log, or no version while it starts.
     private async Task<bool> IsEmbeddedAsync(CancellationToken cancellation)
     {
-        try
-        {
-            TimeSpan timeout = _run.TimeoutAtMost(ProbeTimeout);
-            NodeReport report = await NodeReport.QueryAsync(_run, Node, timeout, isMeasured: false, cancellation);
-            return report.Vitals is { Version.Length: > 0, LogBytes: null };
-        }
-        catch (FailureException)
-        {
-            return false;
-        }
+        NodeVitals? vitals = await NodeReport.TryReadVitalsAsync(_run, Node, _run.Timeout, cancellation);
+        return vitals is { Version.Length: > 0, LogBytes: null };
     }
 
     private static bool IsRefusal(HttpResponseMessage response) =>

@@ -78,6 +78,24 @@ internal sealed record NodeReport(NodeVitals Vitals, TimeSpan ClockOffset, TimeS
         }
     }
 
+    /// <summary>Returns a node's report, or null if the query fails or is canceled.</summary>
+    internal static async Task<NodeVitals?> TryReadVitalsAsync(
+        Invocation run,
+        NodeAddress node,
+        TimeSpan timeout,
+        CancellationToken cancellation
+    )
+    {
+        try
+        {
+            return (await QueryAsync(run, node, timeout, isMeasured: false, cancellation)).Vitals;
+        }
+        catch (FailureException)
+        {
+            return null;
+        }
+    }
+
     private static NodeReport Read(NodeAddress node, CallReply reply, TimeSpan roundTrip, DateTimeOffset now)
     {
         if (reply.Status == ReplyStatus.Done && NodeVitals.TryRead(reply.Body.Span) is { } vitals)

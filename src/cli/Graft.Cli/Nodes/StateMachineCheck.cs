@@ -32,24 +32,31 @@ internal static class StateMachineCheck
         CancellationToken cancellation
     )
     {
-        Invocation target = run.ForTarget(member.ToString(), isSameCluster: true);
-        bool isProgram;
-        GroupInfo group;
         try
         {
-            if (await QueryAsync(run, target, cancellation) is not { } answer)
-            {
-                // Startup will be rejected for the same reason, and reports the error in more detail.
-                return;
-            }
-
-            (isProgram, group) = answer;
+            await CheckAsync(run, start, member, cancellation);
         }
         catch (OperationCanceledException)
         {
             throw new FailureException(new Failure(FailureCode.Interrupted, "interrupted before the node started"));
         }
+    }
 
+    private static async Task CheckAsync(
+        Invocation run,
+        NodeStart start,
+        NodeAddress member,
+        CancellationToken cancellation
+    )
+    {
+        Invocation target = run.ForTarget(member.ToString(), isSameCluster: true);
+        if (await QueryAsync(run, target, cancellation) is not { } answer)
+        {
+            // Startup will be rejected for the same reason, and reports the error in more detail.
+            return;
+        }
+
+        (bool isProgram, GroupInfo group) = answer;
         if (isProgram != start.Program is not null)
         {
             throw new FailureException(
@@ -105,7 +112,12 @@ internal static class StateMachineCheck
         bool differs = false;
         foreach (NodeAddress address in target.Seeds.Addresses.Union(members))
         {
-            if (await TryReadVitalsAsync(target, address, cancellation) is { IsWitness: false } vitals)
+            NodeVitals? vitals = await NodeReport.TryReadVitalsAsync(target, address, target.Timeout, cancellation);
+
+            // A cached connection would stay open for as long as this node runs.
+            await (target.Lines.Find(address)?.DisposeAsync() ?? default);
+            cancellation.ThrowIfCancellationRequested();
+            if (vitals is { IsWitness: false })
             {
                 differs = vitals.Program.Length > 0 != hasApplication;
                 if (!differs)
@@ -116,27 +128,6 @@ internal static class StateMachineCheck
         }
 
         return differs;
-    }
-
-    private static async Task<NodeVitals?> TryReadVitalsAsync(
-        Invocation run,
-        NodeAddress node,
-        CancellationToken cancellation
-    )
-    {
-        try
-        {
-            return (await NodeReport.QueryAsync(run, node, run.Timeout, isMeasured: false, cancellation)).Vitals;
-        }
-        catch (FailureException failed) when (failed.Failure.Code != FailureCode.Interrupted)
-        {
-            return null;
-        }
-        finally
-        {
-            // A cached connection would stay open for as long as this node runs.
-            await (run.Lines.Find(node)?.DisposeAsync() ?? default);
-        }
     }
 
     // Returns whether the state machine is an external program, or null if the cluster refuses this node entirely.

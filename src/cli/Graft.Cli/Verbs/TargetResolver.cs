@@ -145,14 +145,10 @@ internal static class TargetResolver
     {
         foreach (NodeAddress seed in run.Seeds.Addresses)
         {
-            try
+            // The caller reports its own error if no node responds.
+            if (await NodeReport.TryReadVitalsAsync(run, seed, timeout, cancellation) is { } vitals)
             {
-                NodeReport report = await NodeReport.QueryAsync(run, seed, timeout, isMeasured: false, cancellation);
-                return report.Vitals.Program is { Length: > 0 } program ? program : null;
-            }
-            catch (FailureException)
-            {
-                // Try the next node. The caller reports its own error if none responds.
+                return vitals.Program.Length > 0 ? vitals.Program : null;
             }
         }
 
