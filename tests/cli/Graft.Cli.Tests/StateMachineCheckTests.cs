@@ -18,6 +18,7 @@ public sealed class StateMachineCheckTests : IAsyncDisposable
     };
 
     private readonly ReportingCluster _cluster = new();
+    private Terminal _terminal = new TestTerminal().ForRealCluster;
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
@@ -43,6 +44,27 @@ public sealed class StateMachineCheckTests : IAsyncDisposable
         await AssertRefusedAsync("a node of graft run can't join", Application);
     }
 
+    [Fact]
+    public async Task The_check_is_repeated_until_a_member_that_stores_data_reports()
+    {
+        await _cluster.StartAsync();
+        _cluster.Report = static vitals => vitals with { IsWitness = true };
+        int rounds = 0;
+        _terminal = _terminal with
+        {
+            // Each round opens a new connection to every member.
+            Opened = opened =>
+            {
+                if (((CallConnection)opened).Address == _cluster.Servers[2].Address && ++rounds == 2)
+                {
+                    _cluster.Report = static vitals => vitals with { Program = "site" };
+                }
+            },
+        };
+
+        await AssertRefusedAsync("a node of graft start can't join", application: null);
+    }
+
     private async Task AssertRefusedAsync(
         string reason,
         ProgramOptions? application,
@@ -59,7 +81,7 @@ public sealed class StateMachineCheckTests : IAsyncDisposable
     {
         NodeAddress member = _cluster.Servers[0].Address;
         return StateMachineCheck.EnsureSameKindAsync(
-            GraftProgram.Read(["start", "-c", $"{member}"], new TestTerminal().Terminal),
+            GraftProgram.Read(["start", "-c", $"{member}"], _terminal),
             new NodeStart(new ServerOptions { JoinAs = kind }, Program: null) { Unchanged = application },
             member,
             TestContext.Current.CancellationToken

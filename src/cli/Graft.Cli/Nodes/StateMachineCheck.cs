@@ -34,7 +34,17 @@ internal static class StateMachineCheck
     {
         try
         {
-            await CheckAsync(run, start, member, cancellation);
+            TimeSpan timeout = run.Timeout;
+            for (int attempt = 0; !await TryCheckAsync(run, start, member, timeout, cancellation); attempt++)
+            {
+                if (attempt == 0)
+                {
+                    run.Inform("waiting for the cluster: no member that stores data has sent a health report");
+                }
+
+                timeout = Extend(timeout);
+                await Task.Delay(Pause, run.Terminal.Time, cancellation);
+            }
         }
         catch (OperationCanceledException)
         {
@@ -42,10 +52,14 @@ internal static class StateMachineCheck
         }
     }
 
-    private static async Task CheckAsync(
+    private static TimeSpan Extend(TimeSpan timeout) => timeout * 2 < MaxTimeout ? timeout * 2 : MaxTimeout;
+
+    // Returns false if the check must be repeated, because no member that stores data sent a report.
+    private static async Task<bool> TryCheckAsync(
         Invocation run,
         NodeStart start,
         NodeAddress member,
+        TimeSpan reportTimeout,
         CancellationToken cancellation
     )
     {
@@ -53,7 +67,7 @@ internal static class StateMachineCheck
         if (await QueryAsync(run, target, cancellation) is not { } answer)
         {
             // Startup will be rejected for the same reason, and reports the error in more detail.
-            return;
+            return true;
         }
 
         (bool isProgram, GroupInfo group) = answer;
@@ -77,11 +91,14 @@ internal static class StateMachineCheck
             );
         }
 
+        if (start.Server.JoinAs == MemberKind.Witness)
+        {
+            return true;
+        }
+
         bool hasApplication = start.Unchanged is not null;
-        if (
-            start.Server.JoinAs != MemberKind.Witness
-            && await AllDifferAsync(target, group, hasApplication, cancellation)
-        )
+        bool? allDiffer = await AllDifferAsync(target, group, hasApplication, reportTimeout, cancellation);
+        if (allDiffer == true)
         {
             throw new FailureException(
                 new Failure(
@@ -95,24 +112,28 @@ internal static class StateMachineCheck
                 }
             );
         }
+
+        return allDiffer is not null;
     }
 
     // Only nodes of graft run store the application's data, and only the others archive the SQL database. One matching
-    // member is enough, so that a cluster that already has both kinds can still replace its nodes.
-    private static async Task<bool> AllDifferAsync(
+    // member is enough, so that a cluster that already has both kinds can still replace its nodes. Returns null if no
+    // member that stores data sent a report.
+    private static async Task<bool?> AllDifferAsync(
         Invocation target,
         GroupInfo group,
         bool hasApplication,
+        TimeSpan timeout,
         CancellationToken cancellation
     )
     {
         IEnumerable<NodeAddress> members = group
             .Addresses.Where(each => group.Membership.Find(each.Node) is { IsWitness: false })
             .Select(static each => NodeAddress.Parse(each.Address));
-        bool differs = false;
+        bool? differs = null;
         foreach (NodeAddress address in target.Seeds.Addresses.Union(members))
         {
-            NodeVitals? vitals = await NodeReport.TryReadVitalsAsync(target, address, target.Timeout, cancellation);
+            NodeVitals? vitals = await NodeReport.TryReadVitalsAsync(target, address, timeout, cancellation);
 
             // A cached connection would stay open for as long as this node runs.
             await (target.Lines.Find(address)?.DisposeAsync() ?? default);
@@ -120,7 +141,7 @@ internal static class StateMachineCheck
             if (vitals is { IsWitness: false })
             {
                 differs = vitals.Program.Length > 0 != hasApplication;
-                if (!differs)
+                if (differs == false)
                 {
                     break;
                 }
@@ -139,7 +160,7 @@ internal static class StateMachineCheck
     {
         await using var connection = new Connection(target);
         var reported = new HashSet<string>(StringComparer.Ordinal);
-        for (TimeSpan timeout = InitialTimeout; ; timeout = timeout * 2 < MaxTimeout ? timeout * 2 : MaxTimeout)
+        for (TimeSpan timeout = InitialTimeout; ; timeout = Extend(timeout))
         {
             try
             {
