@@ -69,21 +69,22 @@ internal sealed class EffectsNodes(TimeSpan workload) : IAsyncDisposable
         return long.Parse(line[Peak.Length..^"kB".Length], CultureInfo.InvariantCulture) >> 10;
     }
 
-    /// <summary>Returns the CPU time of a node's current SQL executor; zero if the node has none.</summary>
+    /// <summary>Returns the CPU time of a node's threads that can execute a write.</summary>
+    /// <remarks>A poller thread executes a write itself, and also has other work (docs/internals/effects.md).</remarks>
     internal TimeSpan ExecutorTimeOf(int node)
     {
         // Fields 14 and 15 of stat are the user and system time in hundredths of a second (proc_pid_stat(5)).
-        const string Name = "(SQLite executor) ";
         const int UserTime = 14 - 3;
+        string[] names = ["(SQLite executor) ", "(graft-net) "];
+        long ticks = 0;
         foreach (string thread in Directory.EnumerateDirectories($"/proc/{Nodes[node].Id}/task"))
         {
             try
             {
-                if (File.ReadAllText(Path.Join(thread, "stat")).Split(Name) is [_, var rest])
+                if (File.ReadAllText(Path.Join(thread, "stat")).Split(names, StringSplitOptions.None) is [_, var rest])
                 {
-                    long ticks = rest.Split(' ')[UserTime..(UserTime + 2)]
+                    ticks += rest.Split(' ')[UserTime..(UserTime + 2)]
                         .Sum(static field => long.Parse(field, CultureInfo.InvariantCulture));
-                    return TimeSpan.FromMilliseconds(10 * ticks);
                 }
             }
             catch (IOException)
@@ -92,7 +93,7 @@ internal sealed class EffectsNodes(TimeSpan workload) : IAsyncDisposable
             }
         }
 
-        return TimeSpan.Zero;
+        return TimeSpan.FromMilliseconds(10 * ticks);
     }
 
     private async Task<JsonElement> GetAsync(int node, string path)

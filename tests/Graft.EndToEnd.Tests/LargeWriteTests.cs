@@ -128,17 +128,23 @@ public sealed class LargeWriteTests(ITestOutputHelper output) : IAsyncDisposable
         string fatal = $"{Series(int.MaxValue)} INSERT INTO items(name) SELECT count(*) FROM n";
         int[] crashes = new int[EffectsNodes.Count];
 
+        // More CPU time than a new process needs to win an election and receive the request.
+        var enough = TimeSpan.FromSeconds(2);
+
         string? failure = "";
         while (failure?.Contains("refused to execute", StringComparison.Ordinal) == false)
         {
-            Task<string?> writing = _cluster.TryWriteAsync(await Nodes.FindLeaderAsync(), fatal);
+            int leader = await Nodes.FindLeaderAsync();
+            TimeSpan[] before = [.. Everywhere.Select(_cluster.ExecutorTimeOf)];
+            Task<string?> writing = _cluster.TryWriteAsync(leader, fatal);
             await Poll.UntilAsync(async () =>
             {
-                foreach (int node in Everywhere.Where(node => _cluster.ExecutorTimeOf(node).TotalSeconds >= 1))
+                foreach (int node in Everywhere.Where(node => _cluster.ExecutorTimeOf(node) - before[node] >= enough))
                 {
                     Assert.True(++crashes[node] <= CrashesPerNode, $"Node {node + 1} crashed {crashes[node]} times.");
                     await Nodes[node].KillAsync();
                     await Nodes.RestartAsync(node);
+                    before[node] = _cluster.ExecutorTimeOf(node);
                 }
 
                 return writing.IsCompleted;
