@@ -67,11 +67,12 @@ is_committed() {
 }
 
 # describe LOG EXIT_CODE
-# Prints the result, from the summary line of ./test, ./swarm, ./chaos, ./specification or tools/models/check.
+# Prints the result, from the summary line of ./test, ./swarm, ./chaos, ./specification, pytest or tools/models/check.
 describe() {
   local summary missed score='^planted ([0-9]+), found ([0-9]+), survived ([0-9]+)$'
   summary=$(sed -n -E -e '/^([0-9]+ passed, |planted [0-9]+, )/p' -e 's/^(passed|FAILED): ([^;]*).*/\2/p' \
     -e 's/^seeds ([0-9]+), .*, failures ([0-9]+)$/\1 seeds, \2 failed/p' \
+    -e 's/^([0-9]+ (passed|failed).*) in [0-9.]+s.*/\1/p' \
     -e 's/^ +succeeded: ([0-9]+)$/\1 passed/p' "$1" | tail -n 1)
   if (($2 == 124)); then
     echo "**Failed:** exceeded the deadline of $deadline"

@@ -63,6 +63,15 @@ end_to_end_step long-packages 'The packages, the image and Native AOT' \
   --filter-trait Job=Packages --max-threads "$(getconf _NPROCESSORS_ONLN)"
 end_to_end_step long-other-processes 'The remaining end-to-end tests' \
   --filter-not-trait Job=Packages --filter-not-class "${large[@]}" "${deployed[@]}"
+
+# driver_step LANGUAGE DESCRIPTION ITEMS
+# ./test runs the drivers' tests only in a whole tier. ITEMS are those of eng/prepare.sh.
+driver_step() {
+  step "long-$1" "$2" env GRAFT_TEST_TIER=long eng/with-shipped.sh sh -c "eng/prepare.sh $3 && eng/$1-tests.sh -q"
+}
+driver_step python 'The Python driver, with the test suites of CPython and SQLAlchemy' \
+  "python wheel python-latest cpython-tests released-cli-$(<tests/Releases/commits.txt)"
+driver_step go 'The Go driver, with the test suite of sqlx' 'python sqlx'
 step long-specification "A sample of EF Core's specification" ./specification --sample
 step long-overload 'The quick tests with too little CPU' env GRAFT_TEST_TIMEOUT_MINUTES=20 ./test --overload
 

@@ -62,6 +62,7 @@ public sealed class ReleaseScriptTests : IDisposable
     [InlineData("| X | **survived** |\nplanted 3, found 2, survived 1", 1, "Detects 2 of 3 planted bugs. Misses X", 0)]
     [InlineData("| X | **seed 1 fails without the bug too** |\nplanted 3, found 2, survived 1", 1, "**Failed", 1)]
     [InlineData("3 passed, 1 failed", 1, "**Failed:** exit code 1, 3 passed, 1 failed", 1)]
+    [InlineData("7 passed in 61.20s (0:01:01)", 0, "Passed: 7 passed |", 0)]
     [InlineData("usage", 0, "**Failed:** exit code 0, no summary", 1)]
     public void A_result_comes_from_the_summary_and_the_exit_code(string log, int code, string result, int expected)
     {
