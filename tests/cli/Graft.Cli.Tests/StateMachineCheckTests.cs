@@ -5,7 +5,7 @@ using Graft.Server;
 namespace Graft.Cli.Tests;
 
 /// <summary>Tests that nodes of <c>graft start</c> and <c>graft run</c> don't join each other's clusters.</summary>
-[Trait("Tier", "Long")]
+[Trait("Tier", "All")]
 public sealed class StateMachineCheckTests : IAsyncDisposable
 {
     private static readonly ProgramOptions Application = new()
