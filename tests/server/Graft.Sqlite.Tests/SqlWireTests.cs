@@ -80,6 +80,7 @@ public sealed class SqlWireTests
         var request = new SqlRequest([new("INSERT", parameters), new("INSERT", []), new("DELETE")])
         {
             AllOrNothing = true,
+            BindStrictly = false,
             StepBudget = 1001,
             AnswerBytesMax = 300,
         };

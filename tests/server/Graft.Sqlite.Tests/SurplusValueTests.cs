@@ -57,9 +57,7 @@ public sealed class SurplusValueTests
     {
         await using TestDatabase database = await OpenAsync(RuleSets.Newest);
 
-        SqlAnswer answer = await database.QueryAsync(
-            new SqlQuery([Item("SELECT ?", 1, 1), Item("SELECT ?", 2)]) { BindStrictly = true }
-        );
+        SqlAnswer answer = await database.QueryAsync(new SqlQuery([Item("SELECT ?", 1, 1), Item("SELECT ?", 2)]));
 
         Assert.Equal("-+", Describe(answer));
     }
@@ -105,7 +103,8 @@ public sealed class SurplusValueTests
         return database;
     }
 
-    private static SqlRequest Strict(params SqlStatement[] items) => new(items) { BindStrictly = true };
+    // A request is strict by default.
+    private static SqlRequest Strict(params SqlStatement[] items) => new(items);
 
     private static SqlStatement Item(string sql, params long[] values) =>
         TestDatabase.Statement(sql, [.. values.Select(SqlValue.FromInteger)]);

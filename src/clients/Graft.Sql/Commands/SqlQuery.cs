@@ -41,8 +41,8 @@ public sealed record SqlQuery(IReadOnlyList<SqlStatement> Statements)
     /// </summary>
     public int AnswerBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>Whether a SQL text with more positional values than parameters fails without running.</summary>
-    public bool BindStrictly { get; init; }
+    /// <inheritdoc cref="SqlRequest.BindStrictly"/>
+    public bool BindStrictly { get; init; } = true;
 
     /// <summary>The database of a <c>graft run</c> application to read, or null for the default.</summary>
     internal string? Database { get; init; }

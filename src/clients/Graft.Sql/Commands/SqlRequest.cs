@@ -48,10 +48,10 @@ public sealed record SqlRequest(IReadOnlyList<SqlStatement> Statements)
     }
 
     /// <summary>
-    /// Whether a SQL text with more positional values than parameters fails without running. Otherwise the surplus
-    /// values are ignored, as in rqlite.
+    /// Whether a SQL text with more positional values than parameters fails without running, which is the default.
+    /// Otherwise the surplus values are ignored, as in rqlite.
     /// </summary>
-    public bool BindStrictly { get; init; }
+    public bool BindStrictly { get; init; } = true;
 
     /// <summary>
     /// The total number of SQLite virtual machine steps that the statements may use. Must be at least 1,000, is rounded

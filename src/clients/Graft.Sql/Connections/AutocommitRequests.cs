@@ -17,7 +17,7 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
         if (statements.All(MayBeQuery))
         {
             ConnectionRequest prepared = memory.Prepare(statements, isInTransaction: false, isFirst: true);
-            var query = new SqlQuery(prepared.Sent) { Connection = prepared.State };
+            var query = new SqlQuery(prepared.Sent) { BindStrictly = false, Connection = prepared.State };
             response = await backend.QueryAsync(query, options.HasFlag(ExecutionOptions.Streamed), cancellation);
             memory.Accept(prepared, response.First);
         }
@@ -117,6 +117,7 @@ internal sealed class AutocommitRequests(ISqlBackend backend, ConnectionMemory m
         var request = new SqlRequest(prepared.Sent)
         {
             AllOrNothing = options.HasFlag(ExecutionOptions.Atomic),
+            BindStrictly = false,
             AnswerBytesMax = SqlFormat.CommandAnswerBytesMax,
             Connection = prepared.State,
         };

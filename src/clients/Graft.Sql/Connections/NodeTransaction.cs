@@ -326,6 +326,7 @@ internal sealed class NodeTransaction(ISqlBackend backend, ConnectionMemory memo
         var request = new SqlRequest(prepared.Sent)
         {
             AllOrNothing = true,
+            BindStrictly = false,
             TimeLimit = _applied is null ? memory.TimeLimitFor(backend) : default,
             Connection = _applied == (state.Pragmas, state.Future, state.MayEnd, state.Functions) ? null : state,
         };

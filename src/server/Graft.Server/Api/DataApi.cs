@@ -236,12 +236,7 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             && own > TimeSpan.Zero
                 ? own
                 : exchange.Timeout;
-        var query = new SqlQuery(statements)
-        {
-            BindStrictly = parameters.Has("strict"),
-            User = exchange.Caller.AccountName,
-            Asker = exchange.Asker,
-        };
+        var query = new SqlQuery(statements) { User = exchange.Caller.AccountName, Asker = exchange.Asker };
         TimeSpan timeLimit = parameters.Duration("db_timeout");
         query = query with
         {
@@ -515,7 +510,6 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
         var request = new SqlRequest(statements)
         {
             AllOrNothing = exchange.Parameters.Has("transaction"),
-            BindStrictly = exchange.Parameters.Has("strict"),
             User = exchange.Caller.UserOfWrites,
             Sender = exchange.Caller.Sender,
             TimeLimit = exchange.Parameters.TimeLimit(),

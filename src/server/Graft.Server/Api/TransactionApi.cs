@@ -103,11 +103,7 @@ internal sealed class TransactionApi(ISqlDatabase database, ClusterView cluster,
         IReadOnlyList<SqlStatement> statements = isOfQuery
             ? await DataApi.ReadQueryAsync(exchange)
             : await DataApi.ReadStatementsAsync(exchange, mayBeText: true);
-        var request = new SqlRequest(statements)
-        {
-            AllOrNothing = exchange.Parameters.Has("transaction"),
-            BindStrictly = exchange.Parameters.Has("strict"),
-        };
+        var request = new SqlRequest(statements) { AllOrNothing = exchange.Parameters.Has("transaction") };
         if (exchange.Parameters.Has(Commit) && exchange.WantsLines)
         {
             throw new RequestRefusedException(

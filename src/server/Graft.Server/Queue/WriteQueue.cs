@@ -172,7 +172,7 @@ internal sealed partial class WriteQueue : IAsyncDisposable
     // A statement that begins, ends or configures a transaction would also affect the requests merged with it. A drop
     // would be refused after another request's failure.
     private static bool CanMerge(SqlRequest request) =>
-        request is { User: null, AllOrNothing: false, BindStrictly: false, StepBudget: SqlRequest.DefaultStepBudget }
+        request is { User: null, AllOrNothing: false, StepBudget: SqlRequest.DefaultStepBudget }
         && !request.Statements.Any(static statement => ActsOnOthers().IsMatch(statement.Sql));
 
     // No match timeout: a process suspended mid-match would time out, and the exception would kill the queue. The

@@ -98,7 +98,6 @@ internal static class SqlRouteOptions
         {
             Aliases = ["atomic"],
         },
-        Flag("strict", "Fail an item without running it if it has more positional values than parameters."),
         Text(
             "tx",
             "Run the statements in the [interactive transaction](../server/transactions.md#over-http) with "
@@ -109,6 +108,8 @@ internal static class SqlRouteOptions
             Rule = Requires("tx"),
         },
         .. Response,
+        // Surplus values are always an error.
+        Ignored("strict"),
         .. Rewriting,
     ];
 

@@ -102,6 +102,23 @@ public sealed class WriteQueueTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Consecutive_writes_are_merged_into_one_strict_request()
+    {
+        var gate = new TaskCompletionSource();
+        _server.Database.Gate = gate.Task;
+        await _server.Client.PostAsync("/db/execute?queue", """["INSERT first"]""");
+        await _server.Database.Entered.Task;
+
+        await _server.Client.PostAsync("/db/execute?queue", """["INSERT a"]""");
+        await _server.Client.PostAsync("/db/execute?queue", """["INSERT b"]""");
+        gate.SetResult();
+        await _server.Client.PostAsync("/db/execute?queue&wait", "[]");
+
+        Assert.Equal(["INSERT first", "INSERT a\nINSERT b"], _server.Machine.Applied);
+        Assert.All(_server.Database.Requests, static request => Assert.True(request.BindStrictly));
+    }
+
+    [Fact]
     public async Task A_write_that_rolls_back_its_batch_does_not_fail_the_others()
     {
         var gate = new TaskCompletionSource();

@@ -164,16 +164,13 @@ public sealed class FailedTransactionApiTests
             [["INSERT INTO t VALUES (?)", 1], ["INSERT INTO t VALUES (?)", 2, 2], ["INSERT INTO t VALUES (?)", 3],
              ["INSERT INTO t VALUES (4); INSERT INTO t VALUES (?)", 5, 5]]
             """;
+        string[] routes = ["execute", "execute?strict", "request", "execute?queue&wait", "execute?tx=begin"];
 
-        foreach (string route in (string[])["execute?", "request?", "execute?queue&wait&", "execute?tx=begin&"])
+        foreach (string route in routes)
         {
             await server.Client.PostAsync("/db/execute", """["DELETE FROM t"]""");
 
-            using HttpResponseMessage response = await server.Client.SendAsync(
-                HttpMethod.Post,
-                $"/db/{route}strict",
-                Items
-            );
+            using HttpResponseMessage response = await server.Client.SendAsync(HttpMethod.Post, $"/db/{route}", Items);
             if (response.Headers.TryGetValues("X-Graft-Transaction", out IEnumerable<string>? open))
             {
                 await server.Client.PostAsync($"/api/v1/transactions/commit?tx={open.Single()}");
@@ -185,6 +182,20 @@ public sealed class FailedTransactionApiTests
             );
             Assert.Equal("[[1],[3]]", await StoredAsync(server));
         }
+    }
+
+    [Theory]
+    [InlineData("/db/query")]
+    [InlineData("/db/query?format=ndjson")]
+    [InlineData("/db/query?tx=begin&commit")]
+    [InlineData("/db/request")]
+    public async Task A_query_with_a_surplus_value_fails(string path)
+    {
+        await using SqliteServer server = await StartAsync();
+
+        string response = await server.Client.PostAsync(path, """[["SELECT 2 IN (?)", 1, 2]]""");
+
+        Assert.Contains("more values were supplied", response, StringComparison.Ordinal);
     }
 
     private static async Task<SqliteServer> StartAsync(SqlRules? rules = null)
