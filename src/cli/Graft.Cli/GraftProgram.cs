@@ -7,7 +7,7 @@ namespace Graft.Cli;
 /// <summary>Parses the command line, runs the command and returns the exit code.</summary>
 internal static class GraftProgram
 {
-    // After a signal, the command has this long to report the outcome.
+    // After a signal or a node's fatal error, the command has this long to report the outcome.
     private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(30);
 
     private const int ClosedOutput = 141;
@@ -17,6 +17,8 @@ internal static class GraftProgram
 
     internal static async Task<int> RunAsync(IReadOnlyList<string> typed, Terminal terminal)
     {
+        using var deadline = new ExitDeadline(terminal.Time, terminal.Exit);
+        terminal = terminal with { Deadline = deadline };
         var globals = NewGlobals();
         ParseResult parsed = Parse(typed, globals, terminal);
         try
@@ -74,14 +76,16 @@ internal static class GraftProgram
 
     /// <summary>Runs a command from within another command.</summary>
     /// <exception cref="FailureException">The command failed. The failure has not been printed.</exception>
-    internal static Task<int> RunWithinAsync(IReadOnlyList<string> typed, Terminal terminal, Settings inherited)
+    internal static async Task<int> RunWithinAsync(IReadOnlyList<string> typed, Terminal terminal, Settings inherited)
     {
+        using var deadline = new ExitDeadline(terminal.Time, terminal.Exit);
+        terminal = terminal with { Deadline = deadline };
         if (terminal.IsInputTerminal && terminal.In is TypedInput input)
         {
             terminal = terminal with { In = input.Blocking };
         }
 
-        return InvokeAsync(Parse(typed, NewGlobals(inherited), terminal), typed, terminal, isNested: true);
+        return await InvokeAsync(Parse(typed, NewGlobals(inherited), terminal), typed, terminal, isNested: true);
     }
 
     /// <summary>Parses a command line without running the command.</summary>
@@ -91,7 +95,9 @@ internal static class GraftProgram
         return new Invocation(Parse(typed, globals, terminal), globals, terminal);
     }
 
-    /// <summary>Returns how long a command may run after a signal, or null if it handles signals itself.</summary>
+    /// <summary>
+    /// Returns how long a command may run after a signal or a fatal error, or null if it handles signals itself.
+    /// </summary>
     /// <exception cref="FailureException">An option has an invalid value.</exception>
     internal static TimeSpan? FindTerminationTimeout(ParseResult parsed, Terminal terminal) =>
         parsed.CommandResult.Command.Name switch
@@ -140,8 +146,12 @@ internal static class GraftProgram
             EnableDefaultExceptionHandler = false,
             ProcessTerminationTimeout = null,
         };
-        return FindTerminationTimeout(parsed, terminal) is { } timeout
-            ? StopSignals.RunAsync(signaled => parsed.InvokeAsync(configuration, signaled), timeout, isNested)
-            : parsed.InvokeAsync(configuration);
+        if (FindTerminationTimeout(parsed, terminal) is not { } timeout)
+        {
+            return parsed.InvokeAsync(configuration);
+        }
+
+        terminal.Deadline?.Limit = timeout;
+        return StopSignals.RunAsync(signaled => parsed.InvokeAsync(configuration, signaled), terminal, isNested);
     }
 }

@@ -15,19 +15,17 @@ internal static class StopSignals
 
     /// <summary>Runs a command, and returns its exit code.</summary>
     /// <param name="command">The command.</param>
-    /// <param name="timeout">How long the command may run after the first signal.</param>
+    /// <param name="terminal">The command's terminal. A signal starts its deadline.</param>
     /// <param name="isNested">Whether the command runs in the SQL shell, which Ctrl+C must not end.</param>
     internal static async Task<int> RunAsync(
         Func<CancellationToken, Task<int>> command,
-        TimeSpan timeout,
+        Terminal terminal,
         bool isNested
     )
     {
         using var cancellation = new CancellationTokenSource();
-        await using ITimer deadline = CreateExitTimer();
-        await using ITimer startDeadline = CreateExitTimer();
+        using var startDeadline = new ExitDeadline(terminal.Time, terminal.Exit) { Limit = StartTimeout };
         using var ended = new ManualResetEventSlim();
-        bool hasDeadline = false;
         using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
         using var termination = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         using var hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Stop);
@@ -56,10 +54,10 @@ internal static class StopSignals
         {
             signal.Cancel = true;
             bool isCtrlC = signal.Signal == PosixSignal.SIGINT;
-            if (!(isNested && isCtrlC) && !Interlocked.Exchange(ref hasDeadline, true))
+            if (!(isNested && isCtrlC))
             {
-                deadline.Change(timeout, Timeout.InfiniteTimeSpan);
-                startDeadline.Change(StartTimeout, Timeout.InfiniteTimeSpan);
+                terminal.Deadline?.Start();
+                startDeadline.Start();
             }
 
             // Unlike Cancel, this doesn't throw if the command has just ended and disposed the source.
@@ -72,13 +70,4 @@ internal static class StopSignals
             }
         }
     }
-
-    // The command can block its thread, so a time limit must not depend on that thread. Exit runs ExitCleanup.
-    private static ITimer CreateExitTimer() =>
-        TimeProvider.System.CreateTimer(
-            static _ => Environment.Exit((int)FailureCode.Interrupted),
-            null,
-            Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan
-        );
 }

@@ -65,6 +65,12 @@ internal sealed record Terminal
 
     internal required TimeProvider Time { get; init; }
 
+    /// <summary>Ends the process with an exit code. Null if the command runs inside another program.</summary>
+    internal Action<int>? Exit { get; init; }
+
+    /// <summary>The deadline of the running command, or null if the command line was only parsed.</summary>
+    internal ExitDeadline? Deadline { get; init; }
+
     /// <summary>The network of a test, or null for real sockets.</summary>
     internal SimulatedNetwork? Simulated { get; init; }
 
@@ -192,6 +198,7 @@ internal sealed record Terminal
             Screen = ScreenOfMachine,
             Variable = Environment.GetEnvironmentVariable,
             Time = TimeProvider.System,
+            Exit = Environment.Exit,
         };
 
         static Encoding? EncodingOf(int stream, bool isRedirected) =>

@@ -38,9 +38,8 @@ internal static class ServedNode
         }
         catch (FailureException failed) when (!run.IsJson)
         {
-            Failure failure = failed.Failure;
-            json.Log(LogLevel.Critical, string.Join('\n', [failure.Message, .. failure.Facts, .. failure.Hints]));
-            return (int)failure.Code;
+            await ReportAsync(run, json, failed.Failure);
+            return (int)failed.Failure.Code;
         }
     }
 
@@ -101,6 +100,50 @@ internal static class ServedNode
         start.BeforeJoin = (member, cancel) => StateMachineCheck.EnsureSameKindAsync(run, read, member, cancel);
         start.ConfigureNode += node => node.JoinProgress = new JoinReport(run, start.Name ?? start.Listen.ToString());
         await using NodeHost node = await BeginAsync(read, stop.Token);
+        Task ready = Task.CompletedTask;
+        NodeEnd end;
+        try
+        {
+            await PrepareAsync(read, node, stop.Token);
+            await preloading;
+            ready = ReportReadyAsync(run, node, stop.Token);
+            _ = ReportOtherClusterAsync(run, node.OtherCluster, data);
+            end = await node.RunAsync(
+                () =>
+                    run.Inform(
+                        "this node was removed from the cluster and is now idle; to re-add the node, run: "
+                            + $"graft member add {node.Address} -c PEER"
+                    ),
+                stop.Token
+            );
+            ThrowIfFailed(end, data);
+        }
+        catch (FailureException failed)
+        {
+            // The shutdown may hang for the same reason that the node failed, such as a hung disk. A service manager
+            // restarts the node only once the process has exited.
+            run.Terminal.Deadline?.StartForFailure(failed.Failure.Code, () => ReportAsync(run, json, failed.Failure));
+            throw;
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await ready;
+        }
+
+        int exitCode = await node.EndProgramAsync();
+        await (
+            end.Kind == NodeEndKind.Removed
+                ? PrintAsync(run, "NodeRemoved", $"removed from the cluster; {data} was kept and can be deleted")
+                : PrintAsync(run, "NodeStopped", "stopped; the node is still a member of the cluster")
+        );
+        return exitCode;
+    }
+
+    private static async Task PrepareAsync(NodeStart read, NodeHost node, CancellationToken stop)
+    {
+        (ServerOptions start, ProgramMachine? program) = read;
+        string data = start.DataDirectory!;
 
         // Write the state machine's marker file on every start, because the first start may have been interrupted
         // before this point.
@@ -109,7 +152,7 @@ internal static class ServedNode
             await program.WriteMarkerAsync(data);
         }
 
-        if (node.IsRemoved && await node.FinishRemovalAsync(stop.Token))
+        if (node.IsRemoved && await node.FinishRemovalAsync(stop))
         {
             string others = string.Join(',', start.Join);
             throw new FailureException(
@@ -128,20 +171,10 @@ internal static class ServedNode
         }
 
         RoleFlags.ThrowIfIgnored(start, node.Member);
-        await preloading;
-        Task ready = ReportReadyAsync(run, node, stop.Token);
-        _ = ReportOtherClusterAsync(run, node.OtherCluster, data);
-        NodeEnd end = await node.RunAsync(
-            () =>
-                run.Inform(
-                    "this node was removed from the cluster and is now idle; to re-add the node, run: "
-                        + $"graft member add {node.Address} -c PEER"
-                ),
-            stop.Token
-        );
-        await stop.CancelAsync();
-        await ready;
-        int exitCode = await node.EndProgramAsync();
+    }
+
+    private static void ThrowIfFailed(NodeEnd end, string data)
+    {
         switch (end.Kind)
         {
             case NodeEndKind.Failed:
@@ -154,15 +187,23 @@ internal static class ServedNode
             case NodeEndKind.Outdated:
                 // Keep the exit code that earlier releases use for every failure after startup.
                 throw Outdated(FailureCode.Error, data, end.Message);
-            case NodeEndKind.Removed:
-                await PrintAsync(run, "NodeRemoved", $"removed from the cluster; {data} was kept and can be deleted");
-                break;
-            default:
-                await PrintAsync(run, "NodeStopped", "stopped; the node is still a member of the cluster");
-                break;
+        }
+    }
+
+    private static Task ReportAsync(Invocation run, JsonLog? json, Failure failure)
+    {
+        if (run.IsJson)
+        {
+            return run.Terminal.PrintErrorAsync(FailureText.ForScripts(failure));
         }
 
-        return exitCode;
+        if (json is null)
+        {
+            return run.Terminal.ReportFailureAsync(failure);
+        }
+
+        json.Log(LogLevel.Critical, string.Join('\n', [failure.Message, .. failure.Facts, .. failure.Hints]));
+        return Task.CompletedTask;
     }
 
     private static string DescribeFirst(ServerOptions start) =>
