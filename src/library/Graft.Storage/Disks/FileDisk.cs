@@ -44,6 +44,8 @@ public sealed class FileDisk : IDisk
         Tracked = new TrackedFiles(calls, Resolve, ListFiles);
     }
 
+    internal string Root => _root;
+
     internal ISystemCalls Calls => _calls;
 
     internal TrackedFiles Tracked { get; }

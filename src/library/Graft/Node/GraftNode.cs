@@ -1,6 +1,7 @@
 using System.Runtime.ExceptionServices;
 using Graft.Consensus;
 using Graft.Network;
+using Graft.Storage;
 
 namespace Graft;
 
@@ -78,7 +79,7 @@ public sealed partial class GraftNode : IAsyncDisposable
         _priorities = new LeaderPlacement(runtime, network.Endpoint, options);
         Results = new ResultComparison(runtime, network.Endpoint, stopping);
         var files = new FileFacts(runtime, options, seams);
-        _reports = new MemberReports(runtime, network, _transport, options.DataDirectory, seams.Vitals)
+        _reports = new MemberReports(runtime, network, _transport, (seams.Disk as FileDisk)?.Root, seams.Vitals)
         {
             OnNotification = seams.Told,
             OwnName = () => Name,

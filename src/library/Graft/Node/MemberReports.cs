@@ -19,7 +19,7 @@ internal sealed class MemberReports
     /// <param name="runtime">The node's groups.</param>
     /// <param name="network">The node's network layer.</param>
     /// <param name="transport">Provides the node's certificate.</param>
-    /// <param name="directory">The data directory, or null if the node has none.</param>
+    /// <param name="directory">The data directory, or null if the disk is simulated.</param>
     /// <param name="vitals">The application's health report for this node, or null to use the default.</param>
     internal MemberReports(
         NodeRuntime runtime,
