@@ -149,7 +149,7 @@ public sealed class RowCountTests
 
         SqlAnswer answer = await ExecuteAsync(database, Expecting(0, "CREATE TABLE t(a)"));
 
-        Assert.Equal("Expected the flags of a command, found 0x05.", answer.Refusal?.Message);
+        Assert.Equal("Expected the flags of a command, found 0x07.", answer.Refusal?.Message);
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE name='t'"));
     }
 
@@ -187,7 +187,7 @@ public sealed class RowCountTests
 
         SqlAnswer answer = (await database.ExecuteAsync(request))[0];
 
-        Assert.Equal("Expected the flags of a command, found 0x08.", answer.Refusal?.Message);
+        Assert.Equal("Expected the flags of a command, found 0x0a.", answer.Refusal?.Message);
         Assert.Equal("0", await database.RowsAsync("SELECT count(*) FROM sqlite_master WHERE name='t'"));
     }
 

@@ -84,6 +84,7 @@ public sealed class SurplusValueTests
             Mixed,
             Strict(Item("BEGIN", 0), Item(Insert, 5), Item("COMMIT")),
             Strict(Item("BEGIN"), Item(Insert, 6), Item("COMMIT", 0)),
+            Strict(Item("INSERT INTO missing VALUES (?)", 7)),
         ];
 
         SqlAnswer[] answers = await database.ExecuteAsync([
@@ -92,7 +93,7 @@ public sealed class SurplusValueTests
             ),
         ]);
 
-        Assert.Equal(["+-+-", "-", "++-"], answers.Select(Describe));
+        Assert.Equal(["+-+-", "-", "++-", "-"], answers.Select(Describe));
         Assert.Equal("'1 3'", await database.RowsAsync(Stored));
     }
 

@@ -85,7 +85,7 @@ internal sealed class InputDraws
             "DROP VIEW sums; DROP TABLE numbers; DROP TABLE copied",
         ];
         SqlStatement[] bound = [.. statements.Select(sql => WithParameters(Encoding.UTF8.GetBytes(sql)))];
-        return new InputStep(InputKind.Write, [new SqlRequest(bound) { AllOrNothing = true }]);
+        return new InputStep(InputKind.Write, [RequestOf(bound, allOrNothing: true)]);
     }
 
     private InputStep Step() =>
@@ -127,7 +127,7 @@ internal sealed class InputDraws
                 .Replace("IS NOT FALSE", "NOTNULL", StringComparison.Ordinal);
     }
 
-    private SqlRequest Request(Func<string> draw) => new([Statement(draw())]) { AllOrNothing = _random.Chance(300) };
+    private SqlRequest Request(Func<string> draw) => RequestOf([Statement(draw())], _random.Chance(300));
 
     private SqlRequest Several()
     {
@@ -145,8 +145,12 @@ internal sealed class InputDraws
             statements.Add(new SqlStatement(_random.Chance(800) ? "COMMIT" : "ROLLBACK"));
         }
 
-        return new SqlRequest(statements) { AllOrNothing = allOrNothing };
+        return RequestOf(statements, allOrNothing);
     }
+
+    // A question mark in a string also gets a value, and such a statement should still run.
+    private static SqlRequest RequestOf(IReadOnlyList<SqlStatement> statements, bool allOrNothing) =>
+        new(statements) { AllOrNothing = allOrNothing, BindStrictly = false };
 
     private SqlStatement Statement(string sql) =>
         WithParameters(_random.Chance(60) ? TextBender.Bend(sql, _random) : Encoding.UTF8.GetBytes(sql));

@@ -33,9 +33,15 @@ internal static class SurplusPrecheck
     internal static byte[]? RewriteBody(ReadOnlyMemory<byte> body)
     {
         SqlCommandHead head = SqlCommandCodec.ReadHead(body, out SqlItemReader items);
-        if (!head.BindStrictly || !HasSurplus(items))
+        if (!head.BindStrictly || !HasValues(items))
         {
             return null;
+        }
+
+        if (!HasSurplus(items))
+        {
+            // If the request continues after a failure, the old check would also report the values of the failed item.
+            return head.AllOrNothing ? null : [(byte)(body.Span[0] & ~SqlFormat.BindStrictly), .. body.Span[1..]];
         }
 
         using var writer = new SqlByteWriter();
@@ -75,6 +81,19 @@ internal static class SurplusPrecheck
         }
 
         return writer.Written.ToArray();
+    }
+
+    private static bool HasValues(SqlItemReader items)
+    {
+        while (items.ReadItem())
+        {
+            if (items.ParameterCount > 0)
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private static bool HasSurplus(SqlItemReader items)

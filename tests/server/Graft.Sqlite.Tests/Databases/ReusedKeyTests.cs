@@ -191,7 +191,7 @@ public sealed class ReusedKeyTests
             [new("a", [new SqlParameter("x", two)]), new("a", [new SqlParameter("x", one)])],
         ];
 
-        ulong[] digests = [.. requests.Select(static each => DigestOf(new SqlRequest(each)))];
+        ulong[] digests = [.. requests.Select(static each => DigestOf(new SqlRequest(each) { BindStrictly = false }))];
 
         Assert.Distinct(digests);
 
