@@ -14,11 +14,14 @@ internal readonly record struct LoginKeys(byte[] Client, byte[] Server)
 {
     internal const int Size = SHA256.HashSizeInBytes;
 
+    /// <summary>Hashes a secret with a salt and an iteration count. Tests replace this under Wine.</summary>
+    internal static Func<byte[], ReadOnlySpan<byte>, int, byte[]> Pbkdf2 { get; set; } = DeriveSalted;
+
     /// <summary>Derives the keys. The cost depends on the iteration count: about 100 ms for a password.</summary>
     internal static LoginKeys Of(string secret, ReadOnlySpan<byte> salt, int iterations)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(secret);
-        byte[] salted = Rfc2898DeriveBytes.Pbkdf2(bytes, salt, iterations, HashAlgorithmName.SHA512, Size);
+        byte[] salted = Pbkdf2(bytes, salt, iterations);
         var keys = new LoginKeys(
             HMACSHA256.HashData(salted, "graft client"u8),
             HMACSHA256.HashData(salted, "graft server"u8)
@@ -41,4 +44,7 @@ internal readonly record struct LoginKeys(byte[] Client, byte[] Server)
 
         return proof;
     }
+
+    private static byte[] DeriveSalted(byte[] secret, ReadOnlySpan<byte> salt, int iterations) =>
+        Rfc2898DeriveBytes.Pbkdf2(secret, salt, iterations, HashAlgorithmName.SHA512, Size);
 }
