@@ -54,7 +54,10 @@ internal sealed record SessionTicket(bool IsLink, LoginKind Kind, string Name, D
     internal static byte[] KeyOf(string secret)
     {
         byte[] purpose = [.. "graft page ticket"u8];
-        return HKDF.DeriveKey(HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret), 32, info: purpose);
+
+        // On Windows, HKDF.DeriveKey rejects more than 2,048 bytes (dotnet/runtime#132542), but its two steps don't.
+        byte[] extracted = HKDF.Extract(HashAlgorithmName.SHA256, Encoding.UTF8.GetBytes(secret));
+        return HKDF.Expand(HashAlgorithmName.SHA256, extracted, 32, purpose);
     }
 
     /// <summary>Parses a ticket without verifying its signature.</summary>
