@@ -136,7 +136,9 @@ public sealed class NuGetPackageTests : IDisposable
         Type("dotnet new console -o Shop && cd Shop && dotnet add package Graft.EntityFrameworkCore");
         foreach ((string runtime, string file) in Natives)
         {
-            Type($"dotnet publish -r {runtime} --self-contained false -o {runtime} && test -s {runtime}/{file}");
+            // The launcher would be one more download for each platform, and doesn't affect the native libraries.
+            string publish = $"dotnet publish -r {runtime} --self-contained false -p:UseAppHost=false -o {runtime}";
+            Type($"{publish} && test -s {runtime}/{file}");
         }
 
         await _session.AssertAsync(_bound.Token);
