@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -214,7 +216,7 @@ public sealed partial class SqliteDatabase
 
         CommandSender? sender = open.Options.Sender;
         SqlFailure? failure = null;
-        bool isCommitted = false;
+        LogIndex? commit = null;
         try
         {
             WriteResult written =
@@ -235,14 +237,14 @@ public sealed partial class SqliteDatabase
                     );
             ReadOnlyMemory<byte> result = ResultFor(open.Options.User, written);
             failure = SqlAnswerCodec.FindFailure(result);
-            isCommitted = failure is null;
+            commit = failure is null ? written.Index : null;
             return failure is null
                 ? new EncodedWrite(result, written.Index)
                 : throw TransactionRefusedException.Of(open.LockOutcome.Explain(failure));
         }
         finally
         {
-            open.Settle(failure, isCommitted);
+            open.Settle(failure, commit);
         }
     }
 

@@ -17,7 +17,10 @@ internal enum RemoteCallKind : byte
     /// </summary>
     Prepare = 3,
 
-    /// <summary>Ends the transaction. The body contains the outcome: rolled back or committed.</summary>
+    /// <summary>
+    /// Ends the transaction. The body contains the outcome: rolled back, or committed at a log index. Release 0.6.0
+    /// omits and ignores the index.
+    /// </summary>
     End = 4,
 
     /// <summary>Runs a query outside any transaction and returns the result in parts.</summary>

@@ -220,7 +220,7 @@ internal sealed class RemoteTransaction : ITransactionHost
         // Let the node release the transaction and update statistics. If this call fails, the node releases the
         // transaction after a timeout.
         _ = ReportOutcomeAsync(
-            failure is null ? RemoteCall.EncodeAnswer([]) : RemoteCall.EncodeRefusal(failure, isOpen: false)
+            failure is null ? Committed(written.Index) : RemoteCall.EncodeRefusal(failure, isOpen: false)
         );
         return failure is null ? written.Index : throw TransactionRefusedException.Of(_lockOutcome.Explain(failure));
     }
@@ -332,6 +332,13 @@ internal sealed class RemoteTransaction : ITransactionHost
         // Committing an empty BEGIN IMMEDIATE only releases the lock, and must not fail if the node is gone.
         _hasOnlyRead |= statements.IsEmpty && _options.TakesWriteLock;
         return answer[(2 * sizeof(ulong))..];
+    }
+
+    private static byte[] Committed(LogIndex index)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(bytes, index.Value);
+        return RemoteCall.EncodeAnswer(bytes);
     }
 
     private static byte[] RolledBack() =>

@@ -66,7 +66,7 @@ internal sealed class WriteScheduler(IWriteTurns? shared, Func<GroupId, IWriteTu
             result = await SendAsync(reference);
         }
 
-        commit.Settle?.Invoke(result.Answer);
+        commit.Settle?.Invoke(result);
         return result;
 
         ValueTask<WriteResult> SendAsync(ReadOnlyMemory<byte> command)

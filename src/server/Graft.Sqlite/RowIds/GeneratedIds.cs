@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Sqlite;
 
 /// <summary>
@@ -38,12 +40,18 @@ internal sealed class GeneratedIds : IRowIdListener
     /// </summary>
     /// <param name="seed">The transaction's random seed.</param>
     /// <param name="isHolder">The value of <see cref="IdShare.IsHolder"/>.</param>
-    internal IdShare Open(ulong seed, bool isHolder = false)
+    /// <param name="snapshot">The value of <see cref="IdShare.Snapshot"/>, which never decreases.</param>
+    internal IdShare Open(ulong seed, bool isHolder = false, LogIndex snapshot = default)
     {
         lock (_gate)
         {
+            if (_open == 0)
+            {
+                ReleaseEnded(snapshot);
+            }
+
             _open++;
-            return new IdShare(this, seed, ++_begun) { IsHolder = isHolder };
+            return new IdShare(this, seed, ++_begun) { IsHolder = isHolder, Snapshot = snapshot };
         }
     }
 
@@ -134,15 +142,19 @@ internal sealed class GeneratedIds : IRowIdListener
 
             foreach ((IdShare other, long last) in known.Held)
             {
-                floor = other != share && last > floor && last - floor <= FollowedMax ? last : floor;
+                floor = other == share ? floor : Follow(floor, last);
+            }
+
+            if (known.LastHeld.Commit > share.Snapshot)
+            {
+                floor = Follow(floor, known.LastHeld.RowId);
             }
 
             // A transaction that started at a distance above the highest rowid continues from its own last rowid.
             bool isFirst = !known.Open.ContainsKey(share);
-            long applied = _applied.HighestSince(table, share.Number);
-            if ((isFirst || known.Wary == 0) && applied > floor && applied - floor <= FollowedMax)
+            if (isFirst || known.Wary == 0)
             {
-                floor = applied;
+                floor = Follow(floor, _applied.HighestSince(table, share.Number));
             }
 
             // Writes outside interactive transactions can take the rowids just above the highest at any time.
@@ -157,32 +169,47 @@ internal sealed class GeneratedIds : IRowIdListener
         }
     }
 
-    internal void End(IdShare share)
+    internal void End(IdShare share, LogIndex commit)
     {
         lock (_gate)
         {
             _open--;
             foreach (Table known in _tables.Values)
             {
-                known.Held.Remove(share);
+                if (known.Held.Remove(share, out long held) && commit > known.LastHeld.Commit)
+                {
+                    known.LastHeld = (commit, held);
+                }
 
                 // Transactions that are still open may not see the rows that this one inserted.
                 if (known.Open.Remove(share, out long last))
                 {
                     known.Ended = Math.Max(known.Ended, last);
+                    known.EndedCommit = LogIndex.Max(known.EndedCommit, commit);
                 }
             }
 
             if (_open == 0)
             {
                 _applied.Clear();
-                foreach ((string name, Table known) in _tables)
+            }
+        }
+    }
+
+    private static long Follow(long floor, long rowId) => rowId > floor && rowId - floor <= FollowedMax ? rowId : floor;
+
+    // A commit is acknowledged before snapshots include it, and a transaction that was already beginning doesn't wait
+    // for that commit. So the end of the last open transaction is too early to release the rowids.
+    private void ReleaseEnded(LogIndex snapshot)
+    {
+        foreach ((string name, Table known) in _tables)
+        {
+            if (known.EndedCommit <= snapshot && known.LastHeld.Commit <= snapshot)
+            {
+                known.Ended = 0;
+                if (known.Wary == 0)
                 {
-                    known.Ended = 0;
-                    if (known.Wary == 0)
-                    {
-                        _tables.Remove(name);
-                    }
+                    _tables.Remove(name);
                 }
             }
         }
@@ -221,6 +248,12 @@ internal sealed class GeneratedIds : IRowIdListener
 
         /// <summary>The highest rowid assigned to a finished transaction.</summary>
         internal long Ended { get; set; }
+
+        /// <summary>The log index of the last commit that contributed to <see cref="Ended"/>.</summary>
+        internal LogIndex EndedCommit { get; set; }
+
+        /// <summary>The log index and the highest rowid of the last holder that committed an insert.</summary>
+        internal (LogIndex Commit, long RowId) LastHeld { get; set; }
 
         /// <summary>The approximate distance above the highest rowid at which a transaction starts.</summary>
         internal int Distance { get; set; }

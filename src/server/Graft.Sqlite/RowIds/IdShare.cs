@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Sqlite;
 
 /// <summary>Allocates the rowids of one interactive transaction. Use from one thread at a time.</summary>
@@ -20,13 +22,20 @@ internal sealed class IdShare : IRowIds
     /// <summary>Whether the transaction writes under the write lock, and so reserves no rowids.</summary>
     internal bool IsHolder { get; init; }
 
-    /// <summary>Call once the transaction has ended and its writes are visible to new transactions.</summary>
-    public void Dispose()
+    /// <summary>The last log entry that the transaction saw when it began.</summary>
+    internal LogIndex Snapshot { get; init; }
+
+    /// <summary>Ends the transaction without a commit.</summary>
+    public void Dispose() => End(LogIndex.Zero);
+
+    /// <summary>Call once the transaction's outcome is known.</summary>
+    /// <param name="commit">The commit's log index; zero if there was no commit, or the index is unknown.</param>
+    internal void End(LogIndex commit)
     {
         if (!_isOver)
         {
             _isOver = true;
-            _all.End(this);
+            _all.End(this, commit);
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed class OpenTransaction(
     private long _lastUsed = time.GetTimestamp();
     private (DateTimeOffset Time, long Timestamp) _start;
     private string? _firstText;
-    private IRowIds? _ids;
+    private IdShare? _ids;
     private SqlFailure? _endReason;
     private long _bytes;
     private int _users = 1;
@@ -179,7 +179,7 @@ internal sealed class OpenTransaction(
     {
         _began = WriteLock is null ? _began : time.GetTimestamp();
         writeLock?.Waited = TimeSpan.Zero;
-        (_ids, _start) = (head.Ids, (head.Time, time.GetTimestamp()));
+        (_ids, _start) = ((IdShare?)head.Ids, (head.Time, time.GetTimestamp()));
         Runner.Begin(forked, head, rights);
         WatchConnection(Options.Disconnected);
     }
@@ -473,18 +473,18 @@ internal sealed class OpenTransaction(
     /// <param name="failure">
     /// The reason the transaction was not committed; null after a commit, or if the outcome is unknown.
     /// </param>
-    /// <param name="isCommitted">Whether the transaction was committed.</param>
-    internal void Settle(SqlFailure? failure, bool isCommitted = false)
+    /// <param name="commit">The commit's log index, or zero if the client omitted it; null without a commit.</param>
+    internal void Settle(SqlFailure? failure, LogIndex? commit = null)
     {
         writeLock?.Release();
-        Interlocked.Exchange(ref _ids, null)?.Dispose();
+        Interlocked.Exchange(ref _ids, null)?.End(commit ?? LogIndex.Zero);
         _work?.End();
         if (!manager.Remove(this))
         {
             return;
         }
 
-        if (isCommitted)
+        if (commit is not null)
         {
             manager.RecordCommit();
         }

@@ -218,16 +218,16 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
             return new ExpandedCommit(reference);
         }
 
-        void Settle(ReadOnlyMemory<byte> result)
+        void Settle(WriteResult result)
         {
             // The session table may have returned the result of an attempt that went to another node.
             if (
-                !result.IsEmpty
-                && SqlAnswerCodec.FindFailure(result) is var failure
+                !result.Answer.IsEmpty
+                && SqlAnswerCodec.FindFailure(result.Answer) is var failure
                 && !CommitReference.IsUnknown(failure)
             )
             {
-                transaction.Settle(failure, isCommitted: failure is null);
+                transaction.Settle(failure, failure is null ? result.Index : null);
             }
         }
     }
@@ -344,8 +344,9 @@ internal sealed class RemoteCalls(TransactionManager manager, QueryService queri
                 return await PrepareAsync(transaction);
             default:
                 await transaction.EndAsync();
-                RemoteCall.ReadAnswer(call.Body, out SqlFailure? failure, out bool isCommitted);
-                transaction.Settle(failure, isCommitted && failure is null);
+                ReadOnlyMemory<byte> outcome = RemoteCall.ReadAnswer(call.Body, out SqlFailure? failure, out _);
+                ulong index = BinaryPrimitives.TryReadUInt64LittleEndian(outcome.Span, out ulong sent) ? sent : 0;
+                transaction.Settle(failure, failure is null ? new LogIndex(index) : null);
                 return RemoteCall.EncodeAnswer([]);
         }
     }

@@ -481,7 +481,7 @@ internal sealed class TransactionManager(
         {
             User = options.IsCommittedElsewhere ? null : options.User,
             TimeLimit = TimeLimit() > TimeSpan.Zero ? options.TimeLimit : TimeSpan.Zero,
-            Ids = open.Ids.Open(seed, isHolder: !transaction.IsOptimistic && !options.IsSingleRequest),
+            Ids = open.Ids.Open(seed, isHolder: !transaction.IsOptimistic && !options.IsSingleRequest, open.Applied),
             SchemaNumber = open.SchemaNumber,
             Uuids = new UuidSeed(),
         };

@@ -77,7 +77,7 @@ internal sealed class TestedExecutingMachine(
 
             Report(ExecutionEvent.ReferenceExpanded);
             byte[] named = [.. command.Span[..^reference.Length], .. commit.Command.Span];
-            return new ExpandedCommit(named, result => settle(Subject.Part(result).Answer));
+            return new ExpandedCommit(named, done => settle(done with { Answer = Subject.Part(done.Answer).Answer }));
         }
     }
 

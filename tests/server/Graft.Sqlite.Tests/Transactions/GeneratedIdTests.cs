@@ -1,3 +1,5 @@
+using Graft.Consensus;
+
 namespace Graft.Sqlite.Tests;
 
 /// <summary>Tests database-generated row IDs in interactive transactions.</summary>
@@ -423,6 +425,37 @@ public class GeneratedIdTests : BothModesTests
         second.Dispose();
         using IdShare third = ids.Open(3);
         Assert.Equal(5, third.Next("t", 4));
+    }
+
+    [Theory]
+    [InlineData(false, 9UL, 6L)]
+    [InlineData(false, 10UL, 5L)]
+    [InlineData(true, 9UL, 6L)]
+    [InlineData(true, 10UL, 5L)]
+    public void Committed_ids_are_released_once_a_snapshot_includes_them(bool isHolder, ulong snapshot, long expected)
+    {
+        var ids = new GeneratedIds();
+        using IdShare first = ids.Open(1, isHolder);
+        first.Record("t", isHolder ? 5 : first.Next("t", 4));
+
+        first.End(new LogIndex(10));
+
+        using IdShare second = ids.Open(2, snapshot: new LogIndex(snapshot));
+        Assert.Equal(expected, second.Next("t", 4));
+    }
+
+    [Fact]
+    public void A_transaction_that_begins_after_a_holders_commit_is_applied_but_not_published_avoids_its_ids()
+    {
+        var ids = new GeneratedIds();
+        using IdShare holder = ids.Open(1, isHolder: true);
+        holder.Record("t", 5);
+        ids.RecordApplied("t"u8, 5);
+        using IdShare optimistic = ids.Open(2, snapshot: new LogIndex(9));
+
+        holder.End(new LogIndex(10));
+
+        Assert.Equal(6, optimistic.Next("t", 4));
     }
 
     /// <summary>
