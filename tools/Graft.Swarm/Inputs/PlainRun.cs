@@ -349,6 +349,6 @@ internal sealed class PlainRun(
     private void Fail(int item, int code, string message)
     {
         _hasFailed = _hasItemFailed = true;
-        Results.Add(new SqlFailure(item, code, message));
+        Results.Add(new SqlFailure(item, code, SqlErrors.WithValueLimit(code, message)));
     }
 }
