@@ -22,6 +22,11 @@ internal sealed record ScriptEffect(bool HasFailed, string Contents)
         bool hasFailed = false;
         foreach (ScriptStatement statement in script)
         {
+            if (hasFailed && rule == ErrorRule.StopInTransaction && IsDrop(statement))
+            {
+                break;
+            }
+
             try
             {
                 plain.Execute(statement.Text);
@@ -46,4 +51,7 @@ internal sealed record ScriptEffect(bool HasFailed, string Contents)
             hasFailed && rule == ErrorRule.UndoAll ? initial : plain.Scalar(ContentsQuery)!
         );
     }
+
+    private static bool IsDrop(ScriptStatement statement) =>
+        statement.Sql.StartsWith("DROP TABLE", StringComparison.Ordinal);
 }
