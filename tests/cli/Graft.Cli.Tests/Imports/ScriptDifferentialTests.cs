@@ -121,10 +121,18 @@ public sealed class ScriptDifferentialTests(ImportServer server) : IClassFixture
     {
         await server.WriteAsync(ConnectionScript.Reset);
         string file = await server.SaveAsync("script.sql", script.Text);
-        await server.RunAsync(
-            0,
-            verb == "command" ? [verb, "-f", file] : [verb, verb == "sql" ? $".read {file}" : file]
-        );
+        if (verb != "command")
+        {
+            await server.RunAsync(0, verb, verb == "sql" ? $".read {file}" : file);
+        }
+        else if (await server.TryAsync(verb, "-f", file) != 0)
+        {
+            // A command has no connection, so it must use or drop the rows that it has copied into a temporary table.
+            TestTerminal refused = await server.RunAsync((int)FailureCode.Sql, verb, "-f", file);
+            Assert.Contains("the temporary table parked would be lost", refused.Error, StringComparison.Ordinal);
+            await server.RunAsync(0, verb, "-f", await server.SaveAsync("drop.sql", $"{script.Text}DROP TABLE parked"));
+        }
+
         await AssertContentsAsync(script);
     }
 
