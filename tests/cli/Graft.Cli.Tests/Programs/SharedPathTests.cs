@@ -73,7 +73,14 @@ public sealed class SharedPathTests : IDisposable
     {
         Prerequisite.RequireLinuxX64();
         Prerequisite.RequireProgram("prlimit");
-        await using ProgramNode first = await StartNodeAsync("data", "--database", PathOf("first.db"));
+
+        // A node of graft run would kill the stand-in for its application whenever it starts a run.
+        ServerOptions server = NodeStart.NewServer(PathOf("data"), new NodeAddress("127.0.0.1", 0));
+        server.Found = true;
+        await using NodeHost first = await NodeHost.StartAsync(
+            new NodeStart(server, Program: null),
+            TestContext.Current.CancellationToken
+        );
         var start = new ProcessStartInfo("prlimit", [$"--rss={new RunMark(PathOf("data")).Value}", "cat"])
         {
             UseShellExecute = false,
