@@ -568,10 +568,24 @@ internal sealed partial class DataApi(ISqlDatabase database, ClusterView cluster
             mayBeText
             && exchange.Request.ContentType?.StartsWith("text/plain", StringComparison.OrdinalIgnoreCase) == true
             && body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'[', ..];
-        return isText
-            ? [SqlEncoding.ReadStatement(body, exchange.Request.ContentType)]
-            : StatementParser.Parse(exchange.Reserve(body), exchange.Typing);
+        if (isText)
+        {
+            return [SqlEncoding.ReadStatement(body, exchange.Request.ContentType)];
+        }
+
+        IReadOnlyList<SqlStatement> statements = StatementParser.Parse(exchange.Reserve(body), exchange.Typing);
+        bool isStrict = exchange.Parameters.FindIfDeclared("strict") is not null;
+        return isStrict ? statements : [.. statements.Select(WithoutIdleValues)];
     }
+
+    // rqlite's documentation sends values with SQL that has no placeholder. Such SQL can't have got the wrong ones.
+    private static SqlStatement WithoutIdleValues(SqlStatement statement) =>
+        statement.Parameters.Count == 0 || statement.ToUtf8().Contains((byte)'?')
+            ? statement
+            : statement with
+            {
+                Parameters = [.. statement.Parameters.Where(static each => !string.IsNullOrEmpty(each.Name))],
+            };
 
     private static int CountOf(QueryParameters parameters, string name, int min, int max, int defaultValue) =>
         parameters.Count(name) switch

@@ -98,6 +98,7 @@ internal static class SqlRouteOptions
         {
             Aliases = ["atomic"],
         },
+        Flag("strict", "Fail an item with surplus positional values even if its SQL has no `?`."),
         Text(
             "tx",
             "Run the statements in the [interactive transaction](../server/transactions.md#over-http) with "
@@ -108,8 +109,6 @@ internal static class SqlRouteOptions
             Rule = Requires("tx"),
         },
         .. Response,
-        // Surplus values are always an error.
-        Ignored("strict"),
         .. Rewriting,
     ];
 

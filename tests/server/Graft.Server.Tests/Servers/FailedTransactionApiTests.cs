@@ -198,6 +198,18 @@ public sealed class FailedTransactionApiTests
         Assert.Contains("more values were supplied", response, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("/db/request", "[[7]]")]
+    [InlineData("/db/request?strict", "more values were supplied")]
+    public async Task Values_for_SQL_without_a_placeholder_fail_only_on_request(string path, string expected)
+    {
+        await using SqliteServer server = await StartAsync();
+
+        string response = await server.Client.PostAsync(path, """[["SELECT :n", 1, {"n": 7}]]""");
+
+        Assert.Contains(expected, response, StringComparison.Ordinal);
+    }
+
     private static async Task<SqliteServer> StartAsync(SqlRules? rules = null)
     {
         SqliteServer server = await SqliteServer.StartAsync(configure: options =>
