@@ -196,7 +196,9 @@ internal static class SqlRouteOptions
             Ignored("db_timeout", OptionKind.Duration),
         ]);
 
-    internal static OptionTable QueryInUrl { get; } = new([Sql, .. Reading, .. Statements]);
+    internal static OptionTable QueryInUrl { get; } =
+        // SQL in a URL has no values.
+        new([Sql, .. Reading, .. Statements.Select(static each => each.Name == "strict" ? Ignored(each.Name) : each)]);
 
     internal static OptionTable Query { get; } =
         new([.. Reading, .. Statements, .. InlineBeginning, TimeLimit with { Rule = AtBegin }]);
